@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Net.Sockets;
 using System.Threading.Channels;
 using Membership.Keeper.Alerts;
@@ -15,6 +16,9 @@ internal sealed class DaemonCommandServer(
 {
     /// <summary>The maximum number of events queued for a daemon that is not reading. On overflow its connection is closed.</summary>
     private const int QueuedEventsMax = 4096;
+
+    /// <summary>No further event is added to a write of this size.</summary>
+    private const int WriteBytesMax = 32 * 1024;
 
     /// <summary>The maximum number of concurrent connections. Further connections are closed immediately.</summary>
     private const int ConnectionsMax = 32;
@@ -90,7 +94,7 @@ internal sealed class DaemonCommandServer(
         while (await lines.ReadAsync(cancellationToken) is { } line)
         {
             if (KeeperJson.TryRead(line.Span, out KeeperCommand? command, out var error)
-                && command is KeeperCommand.Start or KeeperCommand.SetExpiryPolicy)
+                && command is KeeperCommand.Start or KeeperCommand.Stop or KeeperCommand.SetExpiryPolicy)
             {
                 batch.Add(command);
                 if (!lines.HasLine) HandleBatch(batch, events);
@@ -129,7 +133,7 @@ internal sealed class DaemonCommandServer(
         events.TryWrite(new KeeperEvent.Rejected(reason));
     }
 
-    /// <summary>Executes the starts and policies that have arrived together. A failover sends many of them at once.</summary>
+    /// <summary>Executes the starts, stops and policies that have arrived together. A failover sends many of them at once.</summary>
     private void HandleBatch(List<KeeperCommand> batch, ChannelWriter<KeeperEvent> events)
     {
         if (batch.Count > 0) resources.HandleCommands(batch, events);
@@ -141,7 +145,14 @@ internal sealed class DaemonCommandServer(
     {
         try
         {
-            await foreach (var keeperEvent in events.ReadAllAsync()) await stream.WriteAsync(KeeperJson.SerializeLine(keeperEvent));
+            while (await events.WaitToReadAsync())
+            {
+                // The daemon handles the events of one write together.
+                var lines = new ArrayBufferWriter<byte>();
+                while (lines.WrittenCount < WriteBytesMax && events.TryRead(out var next)) lines.Write(KeeperJson.SerializeLine(next));
+                await stream.WriteAsync(lines.WrittenMemory);
+            }
+
             stream.Socket.Shutdown(SocketShutdown.Both);
         }
         catch (Exception e) when (e is IOException or SocketException or ObjectDisposedException)

@@ -81,7 +81,7 @@ internal sealed class HeldResources
     /// Executes daemon commands in order. Commands other than hello are rejected unless they come from the connection that sent hello last.
     /// </summary>
     /// <param name="from">The sender's event channel, which receives the responses and all later events.</param>
-    /// <param name="commands">One command, or several starts and policies, which then share one write of the state file.</param>
+    /// <param name="commands">One command, or several starts, stops and policies, which then share one write of the state file.</param>
     public void HandleCommands(IReadOnlyList<KeeperCommand> commands, ChannelWriter<KeeperEvent> from)
     {
         lock (_daemon.Gate)
@@ -190,7 +190,7 @@ internal sealed class HeldResources
         Run? admitted = null;
         _driver.Feed((core, now) => admitted = core.Admit(now, start));
         if (admitted is not { } run) return;
-        var group = ControlGroup.TryCreate(CgroupPrefix, start.StartNumber);
+        var group = run.Descriptor.IsAddress ? null : ControlGroup.TryCreate(CgroupPrefix, start.StartNumber);   // It has no processes.
         try
         {
             var executor = CreateExecutor(run, StoredRun.Create(run.Record, group?.Path));

@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Net.Sockets;
 using System.Runtime.CompilerServices;
 
@@ -10,9 +11,13 @@ namespace Membership.KeeperContract;
 public sealed class KeeperConnection : IAsyncDisposable
 {
     private readonly NetworkStream _stream;
+    private readonly LineReader _lines;
     private readonly SemaphoreSlim _sending = new(1);
 
-    private KeeperConnection(Socket socket) => _stream = new NetworkStream(socket, ownsSocket: true);
+    private KeeperConnection(Socket socket) => _lines = new LineReader(_stream = new NetworkStream(socket, ownsSocket: true));
+
+    /// <summary>Whether a further event has arrived, so that <see cref="ReadAsync"/> yields it without waiting.</summary>
+    public bool HasEvent => _lines.HasLine;
 
     /// <summary>Connects to the keeper that listens in the given directory.</summary>
     /// <exception cref="SocketException">No keeper is listening there.</exception>
@@ -32,14 +37,19 @@ public sealed class KeeperConnection : IAsyncDisposable
     }
 
     /// <summary>Sends one command. Returns false if the connection is lost, in which case <see cref="ReadAsync"/> ends too.</summary>
-    public async ValueTask<bool> SendAsync(KeeperCommand command, CancellationToken cancellationToken)
+    public ValueTask<bool> SendAsync(KeeperCommand command, CancellationToken cancellationToken) =>
+        SendAllAsync([command], cancellationToken);
+
+    /// <summary>Sends commands in one write, so that the keeper handles them together. Returns false if the connection is lost.</summary>
+    public async ValueTask<bool> SendAllAsync(IEnumerable<KeeperCommand> commands, CancellationToken cancellationToken)
     {
-        var line = KeeperJson.SerializeLine(command);
+        var lines = new ArrayBufferWriter<byte>();
+        foreach (var command in commands) lines.Write(KeeperJson.SerializeLine(command));
         await _sending.WaitAsync(cancellationToken);
         try
         {
             // The write is not cancellable, because a partial line would corrupt the next one.
-            await _stream.WriteAsync(line, CancellationToken.None);
+            await _stream.WriteAsync(lines.WrittenMemory, CancellationToken.None);
             return true;
         }
         catch (Exception e) when (e is IOException or ObjectDisposedException)
@@ -58,8 +68,7 @@ public sealed class KeeperConnection : IAsyncDisposable
     /// </summary>
     public async IAsyncEnumerable<KeeperEvent> ReadAsync([EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        var lines = new LineReader(_stream);
-        while (await ReadLineOrNullAsync(lines, cancellationToken) is { } line)
+        while (await ReadLineOrNullAsync(_lines, cancellationToken) is { } line)
         {
             yield return KeeperJson.TryRead(line.Span, out KeeperEvent? keeperEvent, out var error)
                 ? Sanitize(keeperEvent)

@@ -4,7 +4,8 @@ namespace Membership.KeeperContract;
 /// <remarks>Not thread-safe. The buffer grows to fit the longest line seen.</remarks>
 public sealed class LineReader(Stream stream)
 {
-    private const int InitialBufferBytes = 4096;
+    /// <summary>Holds the messages about a few hundred resources, because those that are read together are handled together.</summary>
+    private const int InitialBufferBytes = 64 * 1024;
 
     private byte[] _buffer = new byte[InitialBufferBytes];
     private int _start;
@@ -45,6 +46,7 @@ public sealed class LineReader(Stream stream)
 
     private void EnsureBufferSpace()
     {
+        if (_start == _end) (_start, _end) = (0, 0);
         if (_end < _buffer.Length) return;
         var target = _start > 0 ? _buffer : new byte[_buffer.Length * 2];
         _buffer.AsSpan(_start, _end - _start).CopyTo(target);

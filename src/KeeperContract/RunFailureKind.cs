@@ -18,4 +18,7 @@ public enum RunFailureKind : byte
     LeaseExpired = 9,
     GraceExpired = 10,
     InternalError = 11,
+
+    /// <summary>Another host on the network has the address.</summary>
+    AddressInUse = 12,
 }

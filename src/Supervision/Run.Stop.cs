@@ -73,7 +73,7 @@ public sealed partial class Run
     private void OnExited(RunEvent.Exited exited)
     {
         if (!IsActive) return;
-        Interrupt(new StopCause(exited.HasYielded ? null : RunFailureKind.Exited, exited.Reason, LeftoverStopTimeout), HasActionInProgress);
+        Interrupt(new StopCause(exited.HasYielded ? null : exited.Kind, exited.Reason, LeftoverStopTimeout), HasActionInProgress);
     }
 
     /// <summary>Ends the start or the checks. The stop waits for an action in progress, which may still start something.</summary>

@@ -33,7 +33,8 @@ public abstract record RunEvent
 
     /// <summary>The resource has ended by itself. This is not the result of an action.</summary>
     /// <param name="HasYielded">A router outside the cluster has taken over, which is no failure.</param>
-    public sealed record Exited(string Reason, bool HasYielded = false) : RunEvent;
+    /// <param name="Kind">How the resource has failed, unless it has yielded.</param>
+    public sealed record Exited(string Reason, bool HasYielded = false, RunFailureKind Kind = RunFailureKind.Exited) : RunEvent;
 
     /// <summary>The host has looked for processes that the freeze has missed.</summary>
     /// <param name="HasEscapedProcesses">A process of the resource runs outside the frozen cgroups.</param>

@@ -102,7 +102,8 @@ public sealed partial class Supervisor
     /// <summary>Returns false if all requested writes must be complete before and after the command is handled.</summary>
     public bool CanShareWrite(KeeperCommand command) =>
         command is KeeperCommand.SetExpiryPolicy or KeeperCommand.SetChecks
-        || (command is KeeperCommand.Start { Continues: 0 } start && !Holds(start.Name));
+        || (command is KeeperCommand.Start { Continues: 0 } start && !Holds(start.Name))
+        || (command is KeeperCommand.Stop stop && Find(stop.StartNumber) is { Phase: RunPhase.Monitoring });
 
     /// <summary>Returns the state to save. A run that is stopping needs no lease, because the next keeper stops it in any case.</summary>
     public SavedState GetState() => new(

@@ -38,10 +38,13 @@ internal sealed class AddressAssignment(
         return _expectsHostAddress && !isPresent;
     }
 
-    public int Add()
+    public int Add() => interfaces.AddAddresses([PrepareAddition()])[0];
+
+    /// <summary>Returns what <see cref="InterfaceMonitor.AddAddresses"/> needs to add the address together with others.</summary>
+    public AddressAddition PrepareAddition()
     {
         interfaces.MarkVirtual(address, InterfaceAddress.GetSubnet(address, prefixLength));
-        return interfaces.AddAddress(nic, address, ChooseLength());
+        return new AddressAddition(nic, address, ChooseLength());
     }
 
     /// <summary>Takes the address over from a previous keeper. Returns false if it is not on the interface.</summary>

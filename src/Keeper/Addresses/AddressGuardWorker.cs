@@ -27,6 +27,7 @@ internal sealed class AddressGuardWorker(string keeperId, LeasePage lease, Actio
     private List<AddressChange> _pendingChanges = [];
     private (long LeaseExpiryCount, AddressGuard Guard)? _latestGuard;
     private bool _isRunning;
+    private int _postponementCount;
 
     private sealed record AddressChange(
         AddressGuard Guard, IReadOnlyList<GuardedAddress> Addresses, bool IsWanted, TaskCompletionSource Done);
@@ -53,10 +54,26 @@ internal sealed class AddressGuardWorker(string keeperId, LeasePage lease, Actio
             _pendingChanges.Add(change);
             if (!_isRunning) new Thread(Run) { IsBackground = true, Name = "guards" }.Start();
             _isRunning = true;
+            if (_postponementCount == 0) _wake.Set();
         }
 
-        _wake.Set();
         return change.Done.Task;
+    }
+
+    /// <summary>Collects the changes for one transaction until the result is disposed. Renewals continue meanwhile.</summary>
+    public IDisposable PostponeChanges()
+    {
+        lock (_gate) _postponementCount++;
+        return new Postponement(this);
+    }
+
+    private sealed class Postponement(AddressGuardWorker worker) : IDisposable
+    {
+        public void Dispose()
+        {
+            lock (worker._gate) worker._postponementCount--;
+            worker._wake.Set();
+        }
     }
 
     private void Run()
@@ -64,8 +81,12 @@ internal sealed class AddressGuardWorker(string keeperId, LeasePage lease, Actio
         NftablesConnection? filter = null;
         while (true)
         {
-            List<AddressChange> changes;
-            lock (_gate) (changes, _pendingChanges) = (_pendingChanges, []);
+            List<AddressChange> changes = [];
+            lock (_gate)
+            {
+                if (_postponementCount == 0) (changes, _pendingChanges) = (_pendingChanges, changes);
+            }
+
             var mustRepeat = false;
             try
             {

@@ -27,7 +27,7 @@ internal sealed class FrameSocket : IDisposable
     /// <summary>
     /// The maximum number of values in the socket filter. The kernel allows 20 KiB for a socket's old and new filter together.
     /// </summary>
-    private const int FilterValuesMax = 100;
+    public const int FilterValuesMax = 100;
 
     // Classic BPF opcodes.
     private const ushort BpfLoadByte = 0x30;

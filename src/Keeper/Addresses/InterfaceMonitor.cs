@@ -4,6 +4,9 @@ using System.Net.Sockets;
 
 namespace Membership.Keeper.Addresses;
 
+/// <summary>An address to add to an interface.</summary>
+internal sealed record AddressAddition(HostInterface Interface, IPAddress Address, int PrefixLength);
+
 /// <summary>
 /// Tracks the host's network interfaces and addresses through netlink notifications, and adds and removes addresses. One instance is shared
 /// by all resources.
@@ -18,6 +21,9 @@ internal sealed class InterfaceMonitor(InterfaceMemory memory)
     private const int MessageBytesMax = 1 << 15;
     private const int DiscardPort = 9;
     private const int ReloadRetryMilliseconds = 100;
+
+    /// <summary>The acknowledgements and the notifications of this many requests fit into the default buffer of a socket.</summary>
+    private const int RequestsPerDatagram = 64;
 
     private readonly Lock _gate = new();
     private readonly byte[] _message = new byte[MessageBytesMax];
@@ -155,6 +161,25 @@ internal sealed class InterfaceMonitor(InterfaceMemory memory)
     public int AddAddress(HostInterface nic, IPAddress address, int prefixLength) =>
         SendRequest(nic, address, nic.BuildAddRequest(address, prefixLength));
 
+    /// <summary>Adds addresses in few system calls. Returns 0 or an errno for each.</summary>
+    public List<int> AddAddresses(IReadOnlyList<AddressAddition> additions)
+    {
+        foreach (var (nic, address, _) in additions.DistinctBy(static each => (each.Interface.Index, each.Address.AddressFamily)))
+            PromoteSecondaries(nic, address);
+        List<int> errnos = [];
+        var requests = additions.Select(static each => each.Interface.BuildAddRequest(each.Address, each.PrefixLength));
+        lock (_gate)
+        {
+            foreach (var chunk in requests.Chunk(RequestsPerDatagram))
+            {
+                errnos.AddRange((_netlink ??= new Netlink(Netlink.RouteProtocol)).SendEach(chunk));
+                TryApplyNotifications();
+            }
+        }
+
+        return errnos;
+    }
+
     /// <summary>
     /// Updates an existing address to have the settings that <see cref="AddAddress"/> would give it. Returns 0 or an errno.
     /// </summary>
@@ -177,10 +202,15 @@ internal sealed class InterfaceMonitor(InterfaceMemory memory)
 
     private int SendRequest(HostInterface nic, IPAddress address, byte[] message)
     {
-        // The result is ignored: if this fails, the request fails too.
+        PromoteSecondaries(nic, address);
+        return SendRequest(message);
+    }
+
+    /// <summary>The result is ignored: if this fails, the request for the address fails too.</summary>
+    private void PromoteSecondaries(HostInterface nic, IPAddress address)
+    {
         if (address.AddressFamily is AddressFamily.InterNetwork && !PromotesSecondaries(nic))
             _ = SendRequest(nic.BuildPromoteSecondariesRequest());
-        return SendRequest(message);
     }
 
     private static bool PromotesSecondaries(HostInterface nic)

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Net;
+using System.Net.Sockets;
 using System.Text;
 using Membership.Linux;
 
@@ -148,5 +149,6 @@ internal sealed class InterfaceTable
     }
 
     /// <summary>Strips the IPv6 scope ID, because the same address may appear with or without one.</summary>
-    private static IPAddress WithoutScope(IPAddress address) => new(address.GetAddressBytes());
+    private static IPAddress WithoutScope(IPAddress address) =>
+        address is { AddressFamily: AddressFamily.InterNetworkV6, ScopeId: not 0 } ? new(address.GetAddressBytes()) : address;
 }

@@ -94,6 +94,14 @@ internal sealed class NeighbourChannel : IDisposable
         return last;
     }
 
+    /// <summary>Returns whether <see cref="TakeConflictingMac"/> would return a host.</summary>
+    /// <exception cref="ResourceException">The listening socket has failed.</exception>
+    public bool HasClaim()
+    {
+        _listener.DispatchPendingFrames();
+        return _claims.Reader.Count > 0;
+    }
+
     /// <summary>Waits until another host claims the address, and returns its MAC address.</summary>
     /// <exception cref="ResourceException">The listening socket has failed.</exception>
     public async Task<string> WaitForConflictingMacAsync(CancellationToken cancellationToken)

@@ -29,6 +29,7 @@ internal sealed class NeighbourListener : IDisposable
     private readonly Lock _gate = new();
     private readonly byte[] _frame = new byte[FrameBytesMax];
     private ImmutableArray<NeighbourChannel> _subscribers = [];
+    private bool _acceptsAll;
 
     /// <param name="nic">The interface, which must have a MAC address.</param>
     /// <param name="family">The address family to handle.</param>
@@ -59,7 +60,11 @@ internal sealed class NeighbourListener : IDisposable
         set
         {
             _subscribers = value;   // Set before the filter, so that every accepted frame has a subscriber.
-            _frameSocket.SetFilter([.. value.Select(static each => each.SocketFilterValue).Distinct()]);
+
+            // The kernel compiles each new filter, so the one that accepts every address is set only once.
+            var needsAll = value.Length > FrameSocket.FilterValuesMax;
+            if (!needsAll || !_acceptsAll) _frameSocket.SetFilter([.. value.Select(static each => each.SocketFilterValue)]);
+            _acceptsAll = needsAll;
         }
     }
 

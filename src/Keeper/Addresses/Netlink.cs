@@ -135,6 +135,34 @@ internal sealed class Netlink(int protocol) : IDisposable
         return isInterrupted ? Libc.Eintr : 0;
     }
 
+    /// <summary>Sends requests that each ask for an acknowledgement in one datagram. Returns 0 or an errno for each.</summary>
+    public int[] SendEach(ReadOnlySpan<byte[]> requests)
+    {
+        var (first, errnos) = (_sequence + 1, new int[requests.Length]);
+        foreach (var request in requests) BinaryPrimitives.WriteInt32LittleEndian(request.AsSpan(SequenceOffset), ++_sequence);
+        var answered = 0;
+        try
+        {
+            _socket.ReceiveTimeout = ResponseTimeoutMilliseconds;
+            _socket.Send(Concatenate(requests));
+            while (answered < errnos.Length)
+            {
+                // The kernel answers in order.
+                foreach (var (type, _, number, body) in Messages(_responseBuffer.AsMemory(0, _socket.Receive(_responseBuffer))))
+                {
+                    if (type == ErrorType && number == first + answered)
+                        errnos[answered++] = -BinaryPrimitives.ReadInt32LittleEndian(body.Span);
+                }
+            }
+        }
+        catch (SocketException e)
+        {
+            errnos.AsSpan(answered).Fill(e.NativeErrorCode);
+        }
+
+        return errnos;
+    }
+
     public void Dispose() => _socket.Dispose();
 
     /// <summary>Opens a netlink socket that also receives the notifications of the given multicast groups.</summary>

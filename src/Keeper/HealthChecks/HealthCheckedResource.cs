@@ -1,4 +1,5 @@
 using Membership.Keeper.Resources;
+using Membership.KeeperContract;
 using Membership.Linux;
 
 namespace Membership.Keeper.HealthChecks;
@@ -123,6 +124,8 @@ internal sealed class HealthCheckedResource(
     public void OnAddressConflict(Action callback) => resource.OnAddressConflict(callback);
 
     public bool HasYielded => resource.HasYielded;
+
+    public RunFailureKind? Failure => resource.Failure;
 
     public void OnBackup(Action<string> callback) => resource.OnBackup(callback);
 

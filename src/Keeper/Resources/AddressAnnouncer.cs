@@ -62,6 +62,8 @@ internal sealed class AddressAnnouncer(
     private NeighbourChannel? _neighbours;   // Null if the interface has no MAC address.
     private volatile ConflictClaim? _latestConflictClaim;    // The latest claim by another host.
     private volatile bool _isVerifyingClaim;
+    private volatile bool _hasLostConflict;
+    private Task? _lateReplyWait;
     private Action _onConflict = static () => { };
 
     private sealed record ConflictClaim(string Mac, long At);
@@ -70,6 +72,9 @@ internal sealed class AddressAnnouncer(
         _latestConflictClaim is { } claim && time.GetElapsedTime(claim.At) < ConflictReportDuration
             ? $"address conflict: {claim.Mac} also claims {address}"
             : null;
+
+    /// <summary>The address has been given up, because another host has it.</summary>
+    public bool HasLostConflict => _hasLostConflict;
 
     public void OnAddressConflict(Action callback) => _onConflict = callback;
 
@@ -95,13 +100,18 @@ internal sealed class AddressAnnouncer(
 
     public void Close() => _neighbours?.Dispose();
 
-    /// <summary>Sends the duplicate address probe. The task completes when a reply is no longer expected.</summary>
+    /// <summary>Sends the duplicate address probe. The task completes when a prompt reply is no longer expected.</summary>
     public Task ProbeAsync(CancellationToken cancellationToken)
     {
-        var isDisplacing = router.IsDisplacing;   // The previous master answers for the address until this node advertises.
-        if (!isDisplacing) SendOrLogFailure(static neighbours => neighbours.SendProbe());
-        return Task.Delay(_neighbours is null || isDisplacing ? TimeSpan.Zero : GetReplyWait(ProbeReplyTimeout), time, cancellationToken);
+        // The previous master answers for the address until this node advertises.
+        if (_neighbours is null || router.IsDisplacing) return Task.CompletedTask;
+        SendOrLogFailure(static neighbours => neighbours.SendProbe());
+        _lateReplyWait = contested.Contains(address) ? Task.Delay(LateReplyWindow, time, cancellationToken) : null;
+        return Task.Delay(ProbeReplyTimeout, time, cancellationToken);
     }
+
+    /// <summary>Returns true if the probe has left no doubt. Otherwise <see cref="WaitUntilAddressFreeAsync"/> decides.</summary>
+    public bool IsAddressFree() => !contested.Contains(address) && _neighbours?.HasClaim() != true;
 
     /// <summary>
     /// Waits until no other host responds for the address. The wait is limited to one lease, the longest that a previous owner can respond
@@ -110,12 +120,13 @@ internal sealed class AddressAnnouncer(
     public async Task WaitUntilAddressFreeAsync(HostInterface nic, CancellationToken cancellationToken)
     {
         if (_neighbours is not { } neighbours) return;
+        await (_lateReplyWait ?? Task.CompletedTask);
         var startedAt = time.GetTimestamp();
         var lease = TimeSpan.FromMilliseconds(guard.RemainingLeaseMs);
         var waitMax = lease < PreviousOwnerWaitMax ? lease : PreviousOwnerWaitMax;
         for (var isFirst = true; neighbours.TakeConflictingMac() is { } claimant && !router.IsDisplacing; isFirst = false)
         {
-            if (time.GetElapsedTime(startedAt) > waitMax) throw AddressInUseError(nic, claimant);
+            if (time.GetElapsedTime(startedAt) > waitMax) throw GiveUp(nic, claimant);
             if (isFirst)
                 log($"{address} is still in use by {claimant} on {nic.Name}; waiting up to {waitMax.TotalSeconds:0.#} s for that host to "
                     + $"release it");
@@ -129,9 +140,12 @@ internal sealed class AddressAnnouncer(
     /// <summary>Allows for a host that has replied late before. Otherwise every retry of the start would take its clients again.</summary>
     private TimeSpan GetReplyWait(TimeSpan usual) => contested.Contains(address) ? LateReplyWindow : usual;
 
-    private ResourceException AddressInUseError(HostInterface nic, string claimant) =>
-        new($"address conflict: {address} is already in use on the network of {nic.Name} by host {claimant}. "
+    private ResourceException GiveUp(HostInterface nic, string claimant)
+    {
+        _hasLostConflict = true;
+        return new($"address conflict: {address} is already in use on the network of {nic.Name} by host {claimant}. "
             + $"Remove it from that host, or choose another address");
+    }
 
     public async Task AnnounceAsync(CancellationToken stopping)
     {
@@ -176,7 +190,7 @@ internal sealed class AddressAnnouncer(
                 if (isVerified || await VerifyClaimAsync(neighbours, claimant, stopping))
                 {
                     contested.Add(address);
-                    throw AddressInUseError(nic, claimant);
+                    throw GiveUp(nic, claimant);
                 }
 
                 unverified = new ConflictClaim(claimant, time.GetTimestamp());

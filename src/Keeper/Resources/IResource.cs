@@ -1,3 +1,4 @@
+using Membership.KeeperContract;
 using Membership.Linux;
 
 namespace Membership.Keeper.Resources;
@@ -58,6 +59,9 @@ internal interface IResource
 
     /// <summary>Whether <see cref="Ended"/> completed because a router outside the cluster took over, which is no failure.</summary>
     bool HasYielded => false;
+
+    /// <summary>The kind of the resource's failure, if it is more specific than that of the action that failed.</summary>
+    RunFailureKind? Failure => null;
 
     /// <summary>Registers a callback that <see cref="StartAsync"/> calls with the reason while it waits as a backup router.</summary>
     void OnBackup(Action<string> callback)

@@ -3,6 +3,7 @@ using System.Net;
 using System.Net.Sockets;
 using Membership.Keeper.Addresses;
 using Membership.Keeper.Routers;
+using Membership.KeeperContract;
 using Membership.Linux;
 
 namespace Membership.Keeper.Resources;
@@ -29,6 +30,7 @@ internal sealed class IpResource : IResource
     private readonly NeighbourListenerPool _listenerPool;
     private readonly VirtualMac? _mac;
     private readonly VirtualMacDevices _macDevices;
+    private readonly AddressBatcher _batcher;
     private readonly RouterSeat _router;
     private readonly AddressAnnouncer _announcer;
     private readonly HoldFlag _hold;
@@ -52,7 +54,7 @@ internal sealed class IpResource : IResource
         (var record, _time, _run) = (run.Record, run.Time, run);
         var settings = IpSettings.Parse(record.Settings);
         ((_address, _prefixLength), _interfaceName) = (settings.GetAddress(), settings.Interface);
-        (_interfaces, _listenerPool, _macDevices, var routers, var contested) = services;
+        (_interfaces, _listenerPool, _macDevices, var routers, var contested, _batcher) = services;
         (_mac, _guard, _hold, _log) = (IpType.FindMac(settings), guard(_address), run.Hold, run.Log);
 
         // The device of a virtual MAC has no link-local address of its own, so this one must provide the route for the replies.
@@ -74,7 +76,23 @@ internal sealed class IpResource : IResource
     public async Task StartAsync(CancellationToken cancellationToken)
     {
         await _router.WaitForTurnAsync(() => GetConnectedInterface(), _onBackup, cancellationToken);
-        var nic = GetConnectedInterface();
+        HostInterface nic = null!;   // The first step sets it.
+        var steps = new AddressStart(
+            () => ProbeAsync(nic = GetConnectedInterface(), cancellationToken),
+            () => _announcer.IsAddressFree() ? Assign(nic, cancellationToken) : null, OnAdded);
+        if (!await _batcher.StartAsync(steps))
+        {
+            await _announcer.WaitUntilAddressFreeAsync(nic, cancellationToken);
+            var single = Assign(nic, cancellationToken);
+            OnAdded(single, single.Add());
+        }
+
+        StartMonitoring(_assignment!, _time.GetTimestamp());   // OnAdded has set it.
+        _router.Serve();
+    }
+
+    private async Task ProbeAsync(HostInterface nic, CancellationToken cancellationToken)
+    {
         NetworkCapabilities.Require();
         if (_mac is not null)
         {
@@ -92,19 +110,24 @@ internal sealed class IpResource : IResource
         await _guard.InstallAsync();
         _isGuarded = true;
         await replyWait;
-        await _announcer.WaitUntilAddressFreeAsync(nic, cancellationToken);
+    }
+
+    private AddressAssignment Assign(HostInterface nic, CancellationToken cancellationToken)
+    {
+        cancellationToken.ThrowIfCancellationRequested();
         _usesMacDevice = _mac is not null;
         if (_mac is not null) nic = _macDevices.Acquire(_mac, nic);
         if (_guard.RemainingLeaseMs == 0) throw new ResourceException("the lease expired before the address could be added");
-        var assignment = new AddressAssignment(_interfaces, nic, _address, _prefixLength, _time);
-        if (assignment.Add() is not 0 and var errno)
-            throw new ResourceException($"cannot add {_address} to {nic.Name}: {Libc.Describe(errno)}");
+        return new AddressAssignment(_interfaces, nic, _address, _prefixLength, _time);
+    }
+
+    private void OnAdded(AddressAssignment assignment, int errno)
+    {
+        if (errno != 0) throw new ResourceException($"cannot add {_address} to {assignment.Interface.Name}: {Libc.Describe(errno)}");
         _assignment = assignment;
         if (_guard.RemainingLeaseMs == 0) throw new ResourceException("the lease expired before the address became active");
         // Announce immediately: until then, clients send to the previous owner.
         _announcer.AnnounceNow();
-        StartMonitoring(assignment, _time.GetTimestamp());
-        _router.Serve();
     }
 
     public void Adopt(ProcessKey? mainProcess)
@@ -148,6 +171,8 @@ internal sealed class IpResource : IResource
     public void OnAddressConflict(Action callback) => _announcer.OnAddressConflict(callback);
 
     public bool HasYielded => _router.HasYielded;
+
+    public RunFailureKind? Failure => _announcer.HasLostConflict ? RunFailureKind.AddressInUse : null;
 
     public void OnBackup(Action<string> callback) => _onBackup = callback;
 

@@ -7,14 +7,20 @@ using Membership.Linux;
 namespace Membership.Keeper.Resources;
 
 /// <summary>The resource type <c>ip</c>.</summary>
-internal sealed class IpType(KeeperServices services) : IResourceType
+internal sealed class IpType : IResourceType
 {
-    private readonly AddressServices _addresses = new(
-        services.Interfaces, new NeighbourListenerPool(services.Interfaces.IsLocalMac),
-        new VirtualMacDevices(services.Directory, services.Interfaces), services.Routers, new ContestedAddresses());
+    private readonly KeeperServices _services;
+    private readonly AddressServices _addresses;
+    private readonly AddressGuardWorker _guardWorker;
 
-    private readonly AddressGuardWorker _guardWorker =
-        new(FileCalls.GetDirectoryId(services.Directory), services.LeasePage, services.Log.WriteLine);
+    public IpType(KeeperServices keeper)
+    {
+        _services = keeper;
+        _guardWorker = new(FileCalls.GetDirectoryId(keeper.Directory), keeper.LeasePage, keeper.Log.WriteLine);
+        _addresses = new(
+            Interfaces, new NeighbourListenerPool(Interfaces.IsLocalMac), new VirtualMacDevices(keeper.Directory, Interfaces),
+            keeper.Routers, new ContestedAddresses(), new AddressBatcher(Interfaces, _guardWorker));
+    }
 
     public ResourceDescriptor Descriptor => ResourceDescriptor.For<IpSettings>();
 
@@ -22,7 +28,7 @@ internal sealed class IpType(KeeperServices services) : IResourceType
 
     public IReadOnlyList<ScanWarning> ScanWarnings { get; private set; } = [];
 
-    private InterfaceMonitor Interfaces => services.Interfaces;
+    private InterfaceMonitor Interfaces => _services.Interfaces;
 
     /// <summary>Returns the virtual MAC address in the settings, or null if there is none.</summary>
     /// <exception cref="ResourceException">The MAC address or the name of its device is invalid.</exception>
@@ -36,7 +42,7 @@ internal sealed class IpType(KeeperServices services) : IResourceType
 
     public IResource Create(RunContext run) => new IpResource(
         run, _addresses,
-        address => new AddressGuardHandle(address, _guardWorker.GetGuard(services.Lease.HandledExpiryCount), _guardWorker));
+        address => new AddressGuardHandle(address, _guardWorker.GetGuard(_services.Lease.HandledExpiryCount), _guardWorker));
 
     public Task<IReadOnlyDictionary<string, ScannedState>> ScanAsync(IReadOnlyList<KeeperCommand.AddScanTarget> targets)
     {
@@ -46,7 +52,7 @@ internal sealed class IpType(KeeperServices services) : IResourceType
         foreach (var (name, settings) in addresses)
         {
             // During a migration, the other router runs on a node. The election takes the address from it.
-            var isActive = services.Routers.Find(name) is null
+            var isActive = _services.Routers.Find(name) is null
                 && Interfaces.FindCurrentOwner(settings.Interface, settings.GetAddress().Address) is not null;
             states.TryAdd(name, isActive ? ScannedState.Active : ScannedState.Inactive);
         }
@@ -69,7 +75,7 @@ internal sealed class IpType(KeeperServices services) : IResourceType
         List<GuardedAddress> addresses = [.. records.Select(AdoptAddress)];
         if (addresses.Count == 0) return;
         foreach (var each in addresses) Interfaces.MarkVirtual(each.Address, subnet: null);
-        var guard = _guardWorker.GetGuard(services.Lease.HandledExpiryCount);
+        var guard = _guardWorker.GetGuard(_services.Lease.HandledExpiryCount);
         try
         {
             await _guardWorker.ChangeAddressesAsync(guard, addresses, isWanted: true);
@@ -105,7 +111,7 @@ internal sealed class IpType(KeeperServices services) : IResourceType
             var nic = Interfaces.GetServingInterface(settings.Interface, address);
             if (!Interfaces.HasCarrier(nic)) return NotReadyCause.NoCarrier;
             if (prefixLength == 0) _ = Interfaces.GetPrefixLength(nic, address);
-            return services.Routers.Find(target.Name) is not null && services.Routers.MustListen(target.Name, nic)
+            return _services.Routers.Find(target.Name) is not null && _services.Routers.MustListen(target.Name, nic)
                 ? NotReadyCause.RouterListening
                 : null;
         }

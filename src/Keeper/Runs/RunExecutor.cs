@@ -220,7 +220,7 @@ internal sealed partial class RunExecutor(
         }
         catch (ResourceException e)
         {
-            result = new RunEvent.ActionFailed(failure, HideSecrets(e.Message));
+            result = new RunEvent.ActionFailed(_resource.Failure ?? failure, HideSecrets(e.Message));
         }
         catch (Exception e)
         {
@@ -235,8 +235,8 @@ internal sealed partial class RunExecutor(
 
     private async Task ReportExitAsync()
     {
-        if (_resource.Ended.IsCompleted && !_cancelled.IsCancellationRequested)
-            Report(new RunEvent.Exited(HideSecrets(await _resource.Ended), _resource.HasYielded));
+        if (!_resource.Ended.IsCompleted || _cancelled.IsCancellationRequested) return;
+        Report(new RunEvent.Exited(HideSecrets(await _resource.Ended), _resource.HasYielded, _resource.Failure ?? RunFailureKind.Exited));
     }
 
     /// <summary>Returns true if the cgroups have changed.</summary>

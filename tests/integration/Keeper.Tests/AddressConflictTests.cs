@@ -22,7 +22,7 @@ public class AddressConflictTests
         await daemon.StartVirtualIpAsync(1, address);
         var stopped = await daemon.WaitForStoppedAsync(1);
 
-        Assert.True(stopped is { Failed: true, LeaseEnded: false });
+        Assert.True(stopped is { Failed: true, LeaseEnded: false, Failure: RunFailureKind.AddressInUse });
         Assert.Contains($"by host {network.GetMacAddress(2)}", stopped.Reason, StringComparison.Ordinal);
         Assert.False(network.HasAddress(address));
         Assert.DoesNotContain("membership_", network.RunProgramOnKeeperHost("nft", "list", "ruleset"), StringComparison.Ordinal);
