@@ -187,6 +187,21 @@ public sealed class FailoverNode : IInlineReplicatedTable
     /// <summary>Reports that the connected keeper has stopped answering, or answers again.</summary>
     public void OnKeeperFrozen(bool isFrozen, IFailoverEffects effects) => _keeper.OnFrozen(isFrozen, effects);
 
+    /// <summary>Handles reports of the local keeper that have arrived together. Its starts and ends become one operation.</summary>
+    public void OnKeeperEvents(IReadOnlyList<KeeperEvent> keeperEvents, IFailoverEffects effects)
+    {
+        foreach (var keeperEvent in keeperEvents)
+        {
+            // Any other event may submit an operation, which must keep its place.
+            if (keeperEvent is KeeperEvent.Running or KeeperEvent.Stopped { InDoubt: false } or KeeperEvent.ExpiryPolicySet)
+                _keeper.BeginBatch();
+            else _keeper.EndBatch(effects);
+            OnKeeperEvent(keeperEvent, effects);
+        }
+
+        _keeper.EndBatch(effects);
+    }
+
     /// <summary>Handles a report of the local keeper. A time in it must be on this node's clock.</summary>
     public void OnKeeperEvent(KeeperEvent keeperEvent, IFailoverEffects effects)
     {
@@ -345,9 +360,10 @@ public sealed class FailoverNode : IInlineReplicatedTable
     public void OnTick(Instant now, IFailoverEffects effects)
     {
         if (now < NextTableDeadline) return;
-        foreach (var operation in _reminders.Take(now)) effects.Submit(operation);
+        List<Operation> due = [.. _reminders.Take(now)];
         foreach (var retry in now >= _nextRetry ? _retries.Take(now) : [])
-            effects.Submit(_context.ProtocolVersion >= ProtocolFeatures.RetriesOnAllNodes ? retry : retry with { MayMoveGroup = false });
+            due.Add(_context.ProtocolVersion >= ProtocolFeatures.RetriesOnAllNodes ? retry : retry with { MayMoveGroup = false });
+        effects.SubmitTogether(due, _context.ProtocolVersion);
         _context.HasChanged = true;
     }
 
@@ -384,13 +400,14 @@ public sealed class FailoverNode : IInlineReplicatedTable
     {
         MoveTo(position);
         if (Operation.Read(operation) is not { } decoded) return;
-        _retries.Apply(decoded, decoded is Operation.ResetFailures reset ? _context.FindInstance(reset.Name) : null);
+        foreach (var part in decoded.ListParts())
+            _retries.Apply(part, part is Operation.ResetFailures reset ? _context.FindInstance(reset.Name) : null);
         var ownedFenceOperation = _fencing.OwnsCurrentOperation;
         Table.Apply(sender, decoded);
         _fencing.OnApplied(sender, decoded, ownedFenceOperation);
         _copies.OnApplied(sender, decoded);
         _reconciler.OnApplied(decoded);
-        if (IsForHistory(decoded)) _applied.Add(new AppliedOperation(sender, decoded));
+        foreach (var part in decoded.ListParts().Where(IsForHistory)) _applied.Add(new AppliedOperation(sender, part));
         if (sender != _context.Self) return;
         if (decoded is Operation.ReadinessReport readiness) _readiness.OnApplied(readiness.NotReady);
         if (decoded is Operation.AttributeReport attributes) _attributes.OnApplied(attributes.Attributes);

@@ -6,6 +6,8 @@ namespace Membership.Failover;
 /// <content>The wire format. The number of a kind is never reused; 13 and 42 are retired.</content>
 public abstract partial record Operation
 {
+    private const byte BatchKind = 96;
+
     /// <summary>Encodes the operation for the replicated log.</summary>
     /// <param name="mapText">Replaces each name and text, for anonymization; null keeps them.</param>
     public byte[] ToBytes(Func<string, string>? mapText = null)
@@ -33,6 +35,11 @@ public abstract partial record Operation
                 writer.WriteBoolean(ended.LeaseEnded);
                 writer.WriteString(ended.Reason);
                 if (ended.Failure is { } failure) writer.WriteByte((byte)failure);
+                break;
+            case Batch batch:
+                writer.WriteByte(BatchKind);
+                writer.WriteUInt16((ushort)batch.Parts.Count);
+                foreach (var part in batch.Parts) writer.WriteBlob(part.ToBytes(writer.MapText));
                 break;
             case ResourceGraceEnded grace:
                 WriteHeader(writer, 91, grace.Name);
@@ -158,11 +165,25 @@ public abstract partial record Operation
             78 => ReadEnded(ref reader) with { Failure = (RunFailureKind)reader.ReadByte() },
             90 => new QuorumEnding(reader.ReadBoolean()),
             91 => new ResourceGraceEnded(reader.ReadString(), reader.ReadNodeId(), reader.ReadPosition()),
+            BatchKind => ReadBatch(ref reader),
             var kind when kind >= ReplicaOperationCodec.FirstKind => ReplicaOperationCodec.Read(kind, ref reader),
             var kind when kind >= ActivityOperationCodec.FirstKind => ActivityOperationCodec.Read(kind, ref reader),
             var kind => FencingOperationCodec.Read(kind, ref reader),
         };
         return reader.IsComplete ? operation : null;
+    }
+
+    private static Batch? ReadBatch(ref StateReader reader)
+    {
+        List<Operation> parts = [];
+        for (var left = reader.ReadCount(sizeof(uint)); left > 0; left--)
+        {
+            var bytes = reader.ReadBlob();
+            if (bytes is [BatchKind, ..] || Read(bytes) is not { } part || !Batch.Accepts(part)) return null;
+            parts.Add(part);
+        }
+
+        return new Batch(parts);
     }
 
     private static Ended ReadEnded(ref StateReader reader) =>

@@ -27,6 +27,18 @@ public abstract partial record Operation
         public RunFailureKind? Failure { get; init; }
     }
 
+    /// <summary>Operations on single instances, which the table applies in order before it decides once.</summary>
+    public sealed record Batch(IReadOnlyList<Operation> Parts) : Operation
+    {
+        /// <summary>Returns true for the kinds of which a large group causes one for each member at the same time.</summary>
+        internal static bool Accepts(Operation? part) => part is Runs or Ended or StayedUp or ResetFailures;
+
+        public override string ToString() => string.Join(", ", Parts);
+    }
+
+    /// <summary>Returns the operations that this one consists of, which is usually only itself.</summary>
+    internal IReadOnlyList<Operation> ListParts() => this is Batch batch ? batch.Parts : [this];
+
     /// <summary>The sender's keeper has stopped answering. With <paramref name="IsThere"/> set, the operation has no effect.</summary>
     public sealed record KeeperChanged(bool IsThere) : Operation;
 

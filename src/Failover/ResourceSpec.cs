@@ -63,6 +63,9 @@ public sealed record ResourceSpec(string Name, string Type, string Settings)
     /// <summary>Colocation: the resource runs on the same node as this one, starts after it and stops before it.</summary>
     public string? With { get; init; }
 
+    /// <summary><c>same_node_as</c>: the resource shares only its node with <see cref="With"/>, and does not depend on it.</summary>
+    public bool IsIndependent { get; init; }
+
     /// <summary>Ordering: the resource starts only while these resources are running on any node. One copy of a clone is enough.</summary>
     public IReadOnlyList<string> After { get; init; } = [];
 

@@ -38,8 +38,8 @@ public static class ResourceSpecCodec
         writer.WriteNodeIds(spec.Prefer);
         writer.WriteNodeIds(spec.Only);
         writer.WriteString(spec.With ?? "");
-        writer.WriteStrings(spec.After);
-        // The previous release ignores the empty name, and passes it on.
+        // The previous release ignores the empty names, and passes them on.
+        writer.WriteStrings(spec.IsIndependent ? [.. spec.After, ""] : spec.After);
         writer.WriteStrings(spec.FailsAlone ? [.. spec.ApartFrom, ""] : spec.ApartFrom);
         writer.WriteByte((byte)spec.Failback);
         writer.WriteUInt64((ulong)spec.FailbackAfter.Ticks);
@@ -86,6 +86,7 @@ public static class ResourceSpecCodec
         var flags = reader.ReadByte();
         var mode = flags & ~(ProbesFlag | Version4Flag | ClaimsFlag | ServiceKeyFlag);
         if (mode > BothPartitionsFlag) reader.MarkFailed();
+        if (spec.After is [.., ""]) spec = spec with { After = [.. spec.After.SkipLast(1)], IsIndependent = true };
         if (spec.ApartFrom is [.., ""]) spec = spec with { ApartFrom = [.. spec.ApartFrom.SkipLast(1)], FailsAlone = true };
         if ((flags & ServiceKeyFlag) != 0) spec = spec with { RecordedServiceKey = reader.ReadString() };
         if ((flags & ClaimsFlag) != 0) spec = spec with { RecordedClaims = ClaimCodec.Read(ref reader) };

@@ -152,6 +152,14 @@ public sealed partial class MembershipNode
         EndInput();
     }
 
+    /// <inheritdoc cref="FailoverNode.OnKeeperEvents"/>
+    public void OnKeeperEvents(Instant now, IReadOnlyList<KeeperEvent> keeperEvents, INodeEffects effects)
+    {
+        BeginInput(now, effects);
+        _resources.Failover.OnKeeperEvents(keeperEvents, _resources);
+        EndInput();
+    }
+
     /// <summary>
     /// Reports the inventory of a keeper that has connected: first the runs that have ended, perhaps unnoticed, and then the active ones.
     /// All others count as lost. The times in it must be on this node's clock.

@@ -62,6 +62,12 @@ public static class ProtocolFeatures
     /// <summary>A manual move outlasts a brief absence of its node, and a pin outlasts the removal of its constraint.</summary>
     public const uint LastingIntent = ProtocolVersions.V6;
 
+    /// <summary>Resources can share a node without depending on each other (<c>same_node_as</c>).</summary>
+    public const uint AddressSets = ProtocolVersions.V6;
+
+    /// <summary>One operation can carry the starts, ends and timers of many resources.</summary>
+    public const uint Batches = ProtocolVersions.V6;
+
     /// <summary>The load of a node includes its running resources that come later in the configuration.</summary>
     public const uint WholeLoad = ProtocolVersions.V6;
 

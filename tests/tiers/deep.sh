@@ -28,7 +28,7 @@ simulate_mixes() {
 }
 
 deep_simulator() { simulate_mixes 5 '--nodes 5' '--nodes 3 --contention'; }
-deep_simulator-resources() { simulate_mixes 3 '--fencing --services' '--owners --placement --readiness' --ride-through --hiccups \
+deep_simulator-resources() { simulate_mixes 3 '--fencing --services' '--owners --placement --readiness --sets' --ride-through --hiccups \
   --edits '--edits --faults' --mounts; }
 deep_simulator-data() { simulate_mixes 3 --copies --checkpoints --applies '--nodes 3 --lock-restarts' '--nodes 3 --chosen-leases'; }
 

@@ -61,6 +61,11 @@ internal static class ResourceKeys
             Meaning = "Colocation and ordering: run on the same node as that resource, start after it, and stop before it.",
             RangeText = "one resource",
         },
+        new("same_node_as", AnyName)
+        {
+            Meaning = "Colocation alone: [share a node](resources.md#address-sets) with that virtual IP, without depending on it.",
+            RangeText = "one `ip` resource",
+        },
         new("critical", Flag)
         {
             Meaning = "With `false`, a resource that runs `with` another [fails alone](resources.md#restarts-and-retries): its failures "

@@ -17,7 +17,7 @@ public static class ResourceSettingsFormatter
     public static string Format(ClusterConfiguration configuration, ResourceSpec resource)
     {
         var text = new StringBuilder(resource.Type);
-        if (resource.With is { } with) Append("with", [with]);
+        if (resource.With is { } with) Append(resource.IsIndependent ? "same_node_as" : "with", [with]);
         Append("with_copy", [.. resource.WithCopy.Where(name => name != resource.WithSecondary)]);
         if (resource.WithSecondary is { } followed) Append("with_secondary", [followed]);
         Append("after", resource.After);
@@ -64,7 +64,8 @@ public static class ResourceSettingsFormatter
         ["type"] = resource.Type,
         ["settings"] = JsonNode.Parse(resource.Settings),
         ["router"] = resource.Router is { } router ? JsonNode.Parse(router) : null,
-        ["with"] = resource.With,
+        ["with"] = resource.IsIndependent ? null : resource.With,
+        ["same_node_as"] = resource.IsIndependent ? resource.With : null,
         ["copy_of"] = resource.CopyOf,
         ["min_in_sync"] = resource.Capabilities.KeepsInSyncSet ? resource.Replication?.MinInSync : null,
         ["async"] = ToJsonArray(GetNodeNames(configuration, resource.Replication?.Async ?? [])),

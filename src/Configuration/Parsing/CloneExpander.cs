@@ -14,6 +14,7 @@ internal sealed class CloneExpander
     private static readonly (string Key, string Remedy)[] KeysWithoutMeaning =
     [
         ("with", "Use with_copy to run it beside the copies of another resource."),
+        ("same_node_as", "List the nodes under copies instead."),
         ("apart_from", "List the nodes under copies instead."),
         ("prefer", "List the nodes under copies instead."),
         ("probes", "Put the probes on the resources that can move."),
@@ -119,7 +120,7 @@ internal sealed class CloneExpander
 
     private void CheckReferences(ResourceSpec spec, YamlMapBinder map)
     {
-        if (spec.With is { } leader && IsPlainClone(leader))
+        if (spec is { With: { } leader, IsIndependent: false } && IsPlainClone(leader))
             map.AddError("with", $"is {leader}, which has copies on several nodes. Use with_copy: {leader} instead.");
         foreach (var other in spec.ApartFrom.Where(IsPlainClone))
             map.AddError("apart_from", $"names {other}, which has copies on several nodes. List the other nodes under only instead.");

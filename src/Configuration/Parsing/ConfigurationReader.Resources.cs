@@ -83,6 +83,8 @@ public sealed partial class ConfigurationReader
             || (replication is not null && quorum.Mode == QuorumMode.TwoNode));
         var allowed = hasCopies ? ReadCopyNodes(map, nodes, only) : only;
         var withSecondary = ReadResourceReferences(map, "with_secondary", name).FirstOrDefault();
+        var (with, sameNodeAs) = (ReadColocation(map, "with", name), ReadColocation(map, "same_node_as", name));
+        if (with is not null && sameNodeAs is not null) map.AddError("same_node_as", "conflicts with the key with. Delete one of them.");
         var resource = new ResourceSpec(name, type, settings)
         {
             Prefer = ReadPreferredNodes(map, nodes, isClone ? only : allowed),
@@ -96,7 +98,8 @@ public sealed partial class ConfigurationReader
             WithSecondary = withSecondary,
             Parameters = reader?.ReadParameters(map),
             Needs = NodeAttributeReader.ReadNeeds(_errors, map, nodes),
-            With = ReadColocation(map, name),
+            With = with ?? sameNodeAs,
+            IsIndependent = with is null && sameNodeAs is not null,
             FailsAlone = !map.ReadFlag("critical"),
             After = ReadResourceReferences(map, "after", name),
             ApartFrom = ReadResourceReferences(map, "apart_from", name),
@@ -221,11 +224,11 @@ public sealed partial class ConfigurationReader
             ? nodes.Find(node => node.Id.Value == id)
             : null);
 
-    private string? ReadColocation(YamlMapBinder map, string self)
+    private string? ReadColocation(YamlMapBinder map, string key, string self)
     {
-        if (map.Find("with") is not YamlList) return ReadResourceReferences(map, "with", self).FirstOrDefault();
-        map.AddError(
-            "with", "is a list, but must be a single resource name. To colocate several resources, chain them: each one names the next.");
+        if (map.Find(key) is not YamlList) return ReadResourceReferences(map, key, self).FirstOrDefault();
+        var remedy = key == "with" ? "chain them: each one names the next" : "let each of them name the same virtual IP";
+        map.AddError(key, $"is a list, but must be a single resource name. To colocate several resources, {remedy}.");
         return null;
     }
 

@@ -30,9 +30,24 @@ internal sealed class ResourceConstraintValidator
     public void Check()
     {
         CheckCycles();
+        foreach (var (spec, map) in _resources)
+        {
+            if (spec is { IsIndependent: true, With: { } head } && DescribeUnsuitableHead(_resources[_indexes[head]]) is { } problem)
+                map.AddError("same_node_as", $"is {head}, {problem}");
+        }
+
         int[] groups = [.. Enumerable.Range(0, _resources.Count).Select(FindColocationRoot)];
         CheckAntiColocation(groups, IntersectAllowedNodes(groups));
     }
+
+    private static string? DescribeUnsuitableHead((ResourceSpec Spec, YamlMapBinder Map) head) =>
+        !head.Spec.Capabilities.IsAddress || head.Spec.CopyOf is not null
+            ? "but must be a resource of type ip without copies. Use with instead."
+        : head.Spec is { With: not null } or { WithCopy.Count: > 0 }
+            ? "which is itself placed with another resource. Name the first virtual IP of the group, or use with instead."
+        : (head.Map.Find("vrrp") ?? head.Map.Find("carp")) is not null
+            ? "which takes part in an election that the others have to wait for. Use with instead."
+        : null;
 
     private void CheckCycles()
     {
@@ -47,7 +62,7 @@ internal sealed class ResourceConstraintValidator
         if (visited[index]) return;
         stack.Add(index);
         var (spec, _) = _resources[index];
-        if (spec.With is { } with) VisitDependency("with", with, stack, visited);
+        if (spec.With is { } with) VisitDependency(spec.IsIndependent ? "same_node_as" : "with", with, stack, visited);
         foreach (var clone in spec.WithCopy) VisitDependency("with_copy", clone, stack, visited);
         foreach (var after in spec.After) VisitDependency("after", after, stack, visited);
         stack.RemoveAt(stack.Count - 1);

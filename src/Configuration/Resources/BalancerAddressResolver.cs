@@ -18,7 +18,7 @@ internal static class BalancerAddressResolver
         for (var i = 0; i < resources.Count; i++)
         {
             var (spec, map) = resources[i];
-            if (spec.With is not { } with || spec.FindSettings<BalancerSettings>() is not { } settings) continue;
+            if (spec is not { With: { } with, IsIndependent: false } || spec.FindSettings<BalancerSettings>() is not { } settings) continue;
             if (FindAddress(resources.Find(each => each.Spec.Name == with).Spec, map) is not { } address) continue;
             settings = settings with { Address = address.ToString() };
             resources[i] = (spec with { Settings = SettingsJson.Write(settings) }, map);

@@ -52,7 +52,7 @@ public static class ReplicationValidator
     {
         if (!followed.Capabilities.HasReadableSecondaries || map.Find("with_secondary") is YamlList { Items.Count: > 1 })
             map.AddError("with_secondary", "must name one resource of type postgresql, whose secondaries answer queries.");
-        foreach (var key in ((string[])["with", "copies"]).Where(key => map.Find(key) is not null))
+        foreach (var key in ((string[])["with", "same_node_as", "copies"]).Where(key => map.Find(key) is not null))
             map.AddError(key, "conflicts with with_secondary, which chooses the node. Delete one of them.");
     }
 

@@ -225,7 +225,8 @@ internal sealed class ConfigurationReloader(
         var file = readFile();
         if (file.Configuration is { } read
             && (CheckNodeIdsUnchanged(read, members) ?? CheckWitnessChange(read, members) ?? CheckResources(read, resources)
-                ?? CheckResourceGraces(read, quorum)
+                ?? CheckNewKey(read, quorum, "grace", ProtocolFeatures.ResourceGrace, static spec => spec.Grace is not null)
+                ?? CheckNewKey(read, quorum, "same_node_as", ProtocolFeatures.AddressSets, static spec => spec.IsIndependent)
                 ?? AlertVersionCheck.Check(read, LastValidFile, quorum, current.GetDisplayName)) is { } error)
             file = new ConfigurationResult(null, [error], file.Warnings);
         var response = new Proto.ReloadResponse();
@@ -267,13 +268,13 @@ internal sealed class ConfigurationReloader(
     private static ConfigurationError? CheckResources(ClusterConfiguration file, FailoverState state) =>
         new ResourceChange(state, file.Resources).FindRefusal() is { } reason ? new(file.FilePath, 0, 0, "resources", reason) : null;
 
-    private ConfigurationError? CheckResourceGraces(ClusterConfiguration file, QuorumState quorum) =>
-        quorum is { ProtocolVersion: < ProtocolFeatures.ResourceGrace, NodesBlockingUpgrade.Count: > 0 }
-        && file.Resources.FirstOrDefault(static spec => spec.Grace is not null) is { } spec
-        && LastValidFile.Resources.All(static each => each.Grace is null)
+    private ConfigurationError? CheckNewKey(
+        ClusterConfiguration file, QuorumState quorum, string key, uint version, Func<ResourceSpec, bool> hasKey) =>
+        quorum.ProtocolVersion < version && quorum.NodesBlockingUpgrade.Count > 0
+        && file.Resources.FirstOrDefault(hasKey) is { } spec && !LastValidFile.Resources.Any(hasKey)
             ? new ConfigurationError(
-                file.FilePath, 0, 0, $"resources.{spec.ConfiguredName}.grace",
-                $"needs cluster protocol version {ProtocolFeatures.ResourceGrace}. First upgrade or start "
+                file.FilePath, 0, 0, $"resources.{spec.ConfiguredName}.{key}",
+                $"needs cluster protocol version {version}. First upgrade or start "
                 + $"{NameListFormatter.Join([.. quorum.NodesBlockingUpgrade.Select(current.GetDisplayName)])}.")
             : null;
 

@@ -176,9 +176,15 @@ internal sealed class KeeperSession(
         work.Add(StopDaemonOnFailure(watchdogController.RunAsync(inventory, ended.Token)));
         work.Add(StopDaemonOnFailure(CompleteHandshakeAsync(
             inventory, watchdogController, Task.WhenAll(firstProbe.Task, watchdogController.FirstResponse), ended.Token)));
+        List<KeeperEvent> batch = [];
         while (await events.MoveNextAsync())
         {
             monitor.OnMessage();
+            var isBatched = events.Current is KeeperEvent.Running or KeeperEvent.Stopped or KeeperEvent.ExpiryPolicySet;
+            if (isBatched) batch.Add(events.Current);
+            if (!isBatched || !link.HasEvent) await HandleBatchAsync(batch, cancellationToken);
+            if (isBatched) continue;
+
             // Not awaited, so that keeper events are still processed meanwhile.
             if (events.Current is KeeperEvent.Leaving) work.Add(StopDaemonOnFailure(HandleKeeperShutdownAsync(link, ended.Token)));
             else if (events.Current is KeeperEvent.ProbeResult probed) feed.ProbeClient.HandleResponse(probed);
@@ -191,6 +197,7 @@ internal sealed class KeeperSession(
             else await HandleEventAsync(events.Current, cancellationToken);
         }
 
+        await HandleBatchAsync(batch, cancellationToken);
         feed.ProbeClient.OnDisconnected();
         feed.FencingClient.OnDisconnected();
         await ended.CancelAsync();
@@ -272,17 +279,20 @@ internal sealed class KeeperSession(
         {
             while (await commands.WaitToReadAsync(cancellationToken))
             {
+                List<KeeperCommand> batch = [];
                 while (commands.TryRead(out var command))
                 {
                     // The successor of a keeper of release 0.1.0 gets the checks when it connects.
-                    if (command is KeeperCommand.SetChecks && !keeper.SupportsCheckChanges) continue;
-                    if (command is KeeperCommand.Start or KeeperCommand.Scan or KeeperCommand.OrderCopy && clusterState is not null)
-                        await clusterState.SendIfChangedAsync(cancellationToken);
-                    if (command is KeeperCommand.Start or KeeperCommand.Stop or KeeperCommand.Scan)
-                        await routers.SendIfChangedAsync(cancellationToken);
-                    if (command is KeeperCommand.Start) await balancers.SendIfChangedAsync(cancellationToken);
-                    if (!await link.SendAsync(AddEnvironment(command), cancellationToken)) return;
+                    if (command is not KeeperCommand.SetChecks || keeper.SupportsCheckChanges) batch.Add(AddEnvironment(command));
                 }
+
+                if (clusterState is not null
+                    && batch.Exists(static each => each is KeeperCommand.Start or KeeperCommand.Scan or KeeperCommand.OrderCopy))
+                    await clusterState.SendIfChangedAsync(cancellationToken);
+                if (batch.Exists(static each => each is KeeperCommand.Start or KeeperCommand.Stop or KeeperCommand.Scan))
+                    await routers.SendIfChangedAsync(cancellationToken);
+                if (batch.Exists(static each => each is KeeperCommand.Start)) await balancers.SendIfChangedAsync(cancellationToken);
+                if (!await link.SendAllAsync(batch, cancellationToken)) return;
             }
 
             await link.DisposeAsync();   // commands were dropped; reconnecting resynchronizes the full state
@@ -343,13 +353,21 @@ internal sealed class KeeperSession(
         return host.InvokeAsync(loop => ReportKeeperState(loop, holding, watchdog), cancellationToken);
     }
 
+    /// <summary>Passes events to the node in one input, because each input costs time for every resource of the cluster.</summary>
+    private Task HandleBatchAsync(List<KeeperEvent> batch, CancellationToken cancellationToken)
+    {
+        if (batch.Count == 0) return Task.CompletedTask;
+        KeeperEvent[] keeperEvents = [.. batch];
+        batch.Clear();
+        foreach (var stopped in keeperEvents.OfType<KeeperEvent.Stopped>().Where(static stopped => stopped.Failed))
+            KeeperSessionLog.ResourceFailed(logger, node, stopped.Name, stopped.Reason);
+        return host.InvokeAsync(loop => loop.Node.OnKeeperEvents(loop.Now, keeperEvents, loop), cancellationToken);
+    }
+
     private Task HandleEventAsync(KeeperEvent keeperEvent, CancellationToken cancellationToken)
     {
         switch (keeperEvent)
         {
-            case KeeperEvent.Stopped { Failed: true } stopped:
-                KeeperSessionLog.ResourceFailed(logger, node, stopped.Name, stopped.Reason);
-                break;
             case KeeperEvent.Troubled { Trouble: not Trouble.Backup } troubled:
                 KeeperSessionLog.ResourceUnhealthy(logger, node, troubled.Name, troubled.Reason);
                 break;

@@ -36,6 +36,8 @@ internal static class PlacementSentences
             PlacementCause.NoEligibleNode when instance.Clone is not null => new(ReasonCodes.NoEligibleNode, Describe(wish.Obstacles[0])),
             PlacementCause.NoEligibleNode => new(ReasonCodes.NoEligibleNode, $"no node can run it: {DescribeAll(wish.Obstacles)}"),
             PlacementCause.LeaderNotPlaced => new(ReasonCodes.LeaderNotPlaced, $"it runs with {leader}, which is not placed on any node"),
+            PlacementCause.CannotFollow when leader is null =>
+                new(ReasonCodes.CannotFollow, $"it cannot run on the node of its group: {Describe(wish.Obstacles[0])}"),
             PlacementCause.CannotFollow =>
                 new(ReasonCodes.CannotFollow, $"it runs with {leader}, but cannot run on that node: {Describe(wish.Obstacles[0])}"),
             _ => throw new UnreachableException($"placement cause {wish.Cause}"),

@@ -27,6 +27,8 @@ internal sealed class WaitSentences(NodeEvidence nodes, FencingPolicy fencing, I
         WaitKind.KeeperStarting =>
             new(ReasonCodes.KeeperStarting, $"the keeper of node {wait.Node} is starting; the first placement waits for all keepers"),
         WaitKind.Leader => new(ReasonCodes.AwaitsLeader, $"it starts after {wait.Other}, which does not run on node {wait.Node} yet"),
+        WaitKind.SetLeaving =>
+            new(ReasonCodes.AwaitsLeader, $"it shares a node with {wait.Other}, which has not stopped on node {wait.Node} yet"),
         WaitKind.Dependency => new(ReasonCodes.AwaitsDependency, $"it starts after {wait.Other}, which does not run yet"),
         WaitKind.Separation =>
             new(ReasonCodes.AwaitsSeparation, $"it has to be apart from {wait.Other}, which has not left node {wait.Node} yet"),

@@ -14,6 +14,8 @@ internal static class ActivitySummary
         var holder = grant?.Node ?? default;
         var doubt = grant is { IsStopping: false } ? SafetyRule.FindDoubtAfterStop(activity, holder, holder) : null;
         var adoptableOn = FindAdoptableCopy(entry);
+        var isInSet = catalog.FindSetHead(entry.Instance) is not null;
+        var isIdleSetHead = isInSet && grant is null && entry.Instance.Leader is null;
         return new PlacementFacts
         {
             IsRemoved = activity.IsRemoved,
@@ -28,6 +30,8 @@ internal static class ActivitySummary
             IsPinnedByHold = isPinnedByHold,
             HeldFollower = grant is null && adoptableOn is null ? FindHeldFollower(catalog, entry.Instance) : null,
             FailsAlone = entry.Instance.FailsAlone,
+            IsInSet = isInSet,
+            SetHolder = isIdleSetHead ? AddressSets.FindHolder(catalog, entry.Instance) : null,
             IsUnproven = record.IsUnproven,
             UnprobedNodes = activity.GetNodesInDoubt(DoubtCause.NotProbed),
             HolderCause = record.PlacedNumber == grant?.Number ? record.PlacedBy : PlacementCause.AlreadyRunning,
@@ -35,7 +39,7 @@ internal static class ActivitySummary
             OnlyMovableTo = doubt is { Node: var node } && SafetyRule.FindDoubtAfterStop(activity, node, holder) is null ? node : null,
             AdoptableOn = adoptableOn,
             ReturnsTo = record.Restart?.Node,
-            RestartingOn = FindRestartingNode(catalog.Activity.Nodes, activity),
+            RestartingOn = isIdleSetHead ? FindRestartingSet(catalog, entry) : FindRestartingNode(catalog.Activity.Nodes, activity),
             IsBlocked = grant is null && IsBlocked(catalog, entry, adoptableOn),
             Replicas = ReplicaSets.Describe(catalog, entry),
             RestartingCopy = Switchover.FindRestartingCopy(catalog, entry)?.Instance,
@@ -49,6 +53,10 @@ internal static class ActivitySummary
         && nodes.IsRestarting(node)
             ? node
             : null;
+
+    private static NodeId? FindRestartingSet(InstanceCatalog catalog, InstanceEntry head) => AddressSets.ListMembers(catalog, head.Instance)
+        .Select(member => FindRestartingNode(catalog.Activity.Nodes, member.Activity))
+        .FirstOrDefault(static node => node is not null);
 
     private static (string Name, NodeId Node)? FindHeldFollower(InstanceCatalog catalog, Instance head)
     {

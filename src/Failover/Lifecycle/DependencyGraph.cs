@@ -16,7 +16,7 @@ internal enum EdgeKind
     /// </summary>
     Uses,
 
-    /// <summary>Any other <c>after</c>. It does not stop for the other.</summary>
+    /// <summary><c>same_node_as</c>, or any other <c>after</c>. It does not stop for the other.</summary>
     Follows,
 }
 
@@ -34,7 +34,7 @@ internal readonly struct DependencyGraph(InstanceCatalog catalog)
     public IEnumerable<Edge> ListSupports(InstanceEntry entry, NodeId node)
     {
         var instance = entry.Instance;
-        if (instance.Leader is { } leader) yield return new Edge(catalog[leader], EdgeKind.Requires);
+        if (instance.Leader is { } leader) yield return new Edge(catalog[leader], GetColocationKind(instance));
         foreach (var clone in instance.RequiredClones)
         {
             if (clone.FindCopyOn(node) is { } copy) yield return new Edge(catalog[copy], EdgeKind.Requires);
@@ -56,7 +56,7 @@ internal readonly struct DependencyGraph(InstanceCatalog catalog)
     public IEnumerable<Edge> ListDependents(InstanceEntry entry, NodeId node)
     {
         var instance = entry.Instance;
-        foreach (var follower in instance.Followers) yield return new Edge(catalog[follower], EdgeKind.Requires);
+        foreach (var follower in instance.Followers) yield return new Edge(catalog[follower], GetColocationKind(follower));
         foreach (var dependent in instance.Clone is { } clone && clone.FindCopyOn(node) == instance ? clone.Dependents : [])
         {
             if (dependent.MayRunOn(node) || catalog[dependent].Holder == node) yield return new Edge(catalog[dependent], EdgeKind.Requires);
@@ -153,6 +153,8 @@ internal readonly struct DependencyGraph(InstanceCatalog catalog)
     private bool IsStillUsed(InstanceEntry dependent, InstanceEntry support) =>
         dependent.Record.FormerSupports.Contains(support.Name)
         && (dependent.Activity.IsRemoved || support.Activity.IsReplaced || (dependent.Activity.IsHeld && catalog.KeepsIntent));
+
+    private EdgeKind GetColocationKind(Instance follower) => catalog.IsIndependent(follower) ? EdgeKind.Follows : EdgeKind.Requires;
 
     private static EdgeKind GetOrderKind(Instance later, Instance earlier) =>
         earlier is { Clone: null, Spec.Capabilities.AwaitsStopAfterFailure: true } && later.FindHead() == earlier.FindHead()

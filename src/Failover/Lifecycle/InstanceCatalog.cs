@@ -85,6 +85,16 @@ internal sealed class InstanceCatalog(ActivityTable activity)
 
     public InstanceEntry this[Instance instance] => _entries[instance.Index];
 
+    /// <summary>Returns the first address of the instance's set, or null. Without sets, <c>same_node_as</c> acts as <c>with</c>.</summary>
+    public Instance? FindSetHead(Instance instance) =>
+        (instance.Spec.IsIndependent ? instance.Leader : instance) is { Set.Count: > 0 } head
+        && activity.ProtocolVersion >= ProtocolFeatures.AddressSets
+            ? head
+            : null;
+
+    /// <summary>Returns true for the members of a set other than its first address.</summary>
+    public bool IsIndependent(Instance instance) => instance.Spec.IsIndependent && FindSetHead(instance) is not null;
+
     /// <summary>Translates a resource's configuration into what the Activity part needs to know.</summary>
     public static InstanceTraits GetTraits(ResourceSpec spec) => new()
     {

@@ -82,6 +82,7 @@ internal static class InstanceEvents
         // An earlier move does not ask for the promotion of a copy that has failed since.
         if (ReplicaSets.MayHaveLostData(catalog, entry) && catalog.Find(entry.Spec.ConfiguredName) is { } role) ForgetMove(role, node);
         if (!entry.HasFailedOn(node)) return;
+        if (ended.Failure == RunFailureKind.AddressInUse && catalog.FindSetHead(entry.Instance) is not null) return;
 
         // The whole group leaves that node.
         ForgetMove(entry, node);
@@ -91,7 +92,8 @@ internal static class InstanceEvents
     /// <summary>Forgets old failures. A waiting follower is tried again beside its group, and does not take the group elsewhere.</summary>
     public static void OnResetFailures(InstanceCatalog catalog, InstanceEntry entry)
     {
-        if (entry is { Holder: null, Instance.Leader: not null } && catalog[entry.Instance.FindHead()].Holder is { } node)
+        var head = entry.Instance.FindHead();
+        if (entry.Holder is null && (catalog[head].Holder ?? AddressSets.FindHolder(catalog, head)) is { } node)
             entry.Record.Failures.Remove(node);
         else entry.Record.Failures.Clear();
     }

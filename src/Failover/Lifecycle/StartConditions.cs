@@ -33,6 +33,9 @@ internal enum WaitKind : byte
 
     /// <summary>A dependent that is already running has to stop first.</summary>
     Dependent,
+
+    /// <summary>Another member of its set has not left the previous node yet.</summary>
+    SetLeaving,
 }
 
 /// <summary>The condition that an instance is waiting for, with the node or instance concerned.</summary>
@@ -53,7 +56,9 @@ internal static class StartConditions
             }
         }
 
-        if (entry.Instance.Leader is { } leader && (!IsUp(catalog, leader) || catalog[leader].Holder != target))
+        if (AddressSets.FindWait(catalog, entry, target) is { } forSet) return forSet;
+        if (entry.Instance.Leader is { } leader && !catalog.IsIndependent(entry.Instance)
+            && (!IsUp(catalog, leader) || catalog[leader].Holder != target))
             return new StartWait(WaitKind.Leader, Node: target, Other: leader.Name);
         if (entry.Instance.Dependencies.Find(other => !IsUp(catalog, other)) is { } dependency)
             return new StartWait(WaitKind.Dependency, Other: dependency.Name);

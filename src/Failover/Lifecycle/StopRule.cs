@@ -42,6 +42,7 @@ internal sealed record StopVerdict(StopReason Reason, InstanceEntry Origin, Stop
 internal sealed class StopRule(InstanceCatalog catalog)
 {
     private readonly Dictionary<InstanceEntry, StopVerdict?> _verdicts = [];
+    private readonly Dictionary<Instance, InstanceEntry?> _awaitedBySets = [];
     private readonly DependencyGraph _graph = new(catalog);
 
     /// <summary>The unheld instances that must stay, each with the instance on hold that stands on it.</summary>
@@ -79,17 +80,16 @@ internal sealed class StopRule(InstanceCatalog catalog)
     }
 
     /// <summary>Returns an instance that stands on this one and has to stop first, or null.</summary>
+    /// <remarks>The members of a set move in one step, so each of them also waits for what stands on the others.</remarks>
     public InstanceEntry? FindAwaitedDependent(InstanceEntry entry)
     {
-        if (entry.Holder is not { } node) return null;
-        foreach (var (other, kind) in _graph.ListDependents(entry, node))
-        {
-            if (other.Activity.FindGrant(node) is { Phase: not GrantPhase.Reserved }
-                && (kind != EdgeKind.Follows || IsStopping(other, node)))
-                return other;
-        }
+        if (FindOwnAwaitedDependent(entry) is { } own) return own;
+        if (!IsMoving(entry) || catalog.FindSetHead(entry.Instance) is not { } head) return null;
+        if (_awaitedBySets.TryGetValue(head, out var awaited)) return awaited;
+        return _awaitedBySets[head] = AddressSets.ListMembers(catalog, head).Where(IsMoving).Select(FindOwnAwaitedDependent)
+            .FirstOrDefault(static dependent => dependent is not null);
 
-        return null;
+        static bool IsMoving(InstanceEntry each) => each is { Holder: { } holder, Wish.Target: { } target } && holder != target;
     }
 
     /// <summary>Returns true if something that the instance needs on the node is not there, or is about to stop.</summary>
@@ -101,6 +101,20 @@ internal sealed class StopRule(InstanceCatalog catalog)
 
     /// <summary>Discards the verdicts after a grant that may have taken away a reason.</summary>
     public void Reconsider() => _verdicts.Clear();
+
+    private InstanceEntry? FindOwnAwaitedDependent(InstanceEntry entry)
+    {
+        if (entry.Holder is not { } node) return null;
+        foreach (var (other, kind) in _graph.ListDependents(entry, node))
+        {
+            if (other.Activity.FindGrant(node) is not { Phase: not GrantPhase.Reserved }) continue;
+            if (kind != EdgeKind.Follows) return other;
+            var isOrdered = other.Instance.Leader != entry.Instance || other.Instance.Dependencies.Contains(entry.Instance);
+            if (isOrdered && IsStopping(other, node)) return other;
+        }
+
+        return null;
+    }
 
     private static bool CanWait(StopReason reason) =>
         reason is StopReason.OperatorMove or StopReason.Failback or StopReason.Standby or StopReason.NewSettings
@@ -129,7 +143,7 @@ internal sealed class StopRule(InstanceCatalog catalog)
 
         if (entry.IsRestartDue(grant))
             yield return new StopVerdict(entry.Activity.IsOutdated(grant) ? StopReason.NewSettings : StopReason.OperatorRestart, entry);
-        if (FindLostSupport(entry, grant.Node) is { } lost) yield return lost;
+        if ((FindLostSupport(entry, grant.Node) ?? FindDepartureOfSet(entry, grant.Node)) is { } lost) yield return lost;
         if (blocksMount) yield return new StopVerdict(StopReason.StartedBeforeMount, entry);
     }
 
@@ -200,6 +214,16 @@ internal sealed class StopRule(InstanceCatalog catalog)
         }
 
         return null;
+    }
+
+    /// <summary>A member leaves with the first address of its set, and for the same reason. It stays when that only restarts.</summary>
+    private StopVerdict? FindDepartureOfSet(InstanceEntry entry, NodeId node)
+    {
+        if (entry.Wish.Target == node || entry.Instance.Leader is not { } leader || !catalog.IsIndependent(entry.Instance)) return null;
+        var head = catalog[leader];
+        if (head.Holder != node) return null;
+        if (head.Activity.ActiveGrant is { IsStopping: false }) return Judge(head) is { IsAllowed: true } verdict ? verdict : null;
+        return new StopVerdict(head.Record.LastStop?.Reason ?? StopReason.SupportLost, head);
     }
 
     /// <summary>Returns true if an instance is to start on the node, and has been or may still be found running there.</summary>

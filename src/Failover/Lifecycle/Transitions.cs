@@ -24,7 +24,10 @@ internal sealed class Transitions
         var deferred = entries.Where(IsMoveBlocked).ToList();
         foreach (var index in deferred.Select(static head => head.Instance.Index))
             facts[index] = facts[index] with { IsPinned = true, OnlyMovableTo = null };
-        return deferred.Count == 0 ? steps : steps + Place(catalog, facts, members);
+        if (deferred.Count > 0) steps += Place(catalog, facts, members);
+        foreach (var head in entries.Where(static entry => entry.Instance.Set.Count > 0))
+            AddressSets.AwaitDepartures(catalog, head, pins.ContainsKey);
+        return steps;
 
         bool IsMoveBlocked(InstanceEntry head) =>
             head is { IsRunning: true, Wish: { Cause: PlacementCause.Moved or PlacementCause.Preferred, Target: { } target } }
@@ -223,6 +226,7 @@ internal sealed class Transitions
         foreach (var follower in leader.Instance.Followers.Select(instance => _catalog[instance]))
         {
             if (follower.Activity.Grants.Count > 0 || follower.Activity.IsHeld || follower.Wish.Target != node) continue;
+            if (_catalog.IsIndependent(follower.Instance)) continue;
             if (_catalog.Activity.TryGrant(follower.Activity, node, GrantPhase.Reserved)) ReserveFollowers(follower, node);
         }
     }

@@ -10,6 +10,7 @@ internal sealed class KeeperTracker(ReplicaContext context, KeeperState initialS
     // A start number is never used twice, because the table may have given the resource to another node in between.
     private readonly Dictionary<string, ulong> _lastStartNumbers = new(StringComparer.Ordinal);
 
+    private List<Operation>? _batch;   // null unless the reports of starts and ends are being collected
     private bool _owesLeaving;
 
     public KeeperState State { get; private set; } = initialState;
@@ -157,7 +158,7 @@ internal sealed class KeeperTracker(ReplicaContext context, KeeperState initialS
         if (entry is null || entry.StartNumber != startNumber) Add(name, entry = new KeeperEntry(startNumber, null));
         entry.ConfirmRunning();
         context.HasChanged = true;
-        effects.Submit(new Operation.Runs(name, startNumber));
+        Report(new Operation.Runs(name, startNumber), effects);
         return true;
     }
 
@@ -166,7 +167,16 @@ internal sealed class KeeperTracker(ReplicaContext context, KeeperState initialS
         RecordStartNumber(ended.Name, ended.StartNumber);
         if (_entries.GetValueOrDefault(ended.Name)?.StartNumber == ended.StartNumber) _entries.Remove(ended.Name);
         context.HasChanged = true;
-        effects.Submit(ended);
+        Report(ended, effects);
+    }
+
+    /// <summary>Collects the reports of starts and ends until <see cref="EndBatch"/>.</summary>
+    public void BeginBatch() => _batch ??= [];
+
+    public void EndBatch(IFailoverEffects effects)
+    {
+        (var reports, _batch) = (_batch, null);
+        effects.SubmitTogether(reports ?? [], context.ProtocolVersion);
     }
 
     /// <summary>Handles an operation of this node that was ordered in a regular view.</summary>
@@ -177,6 +187,12 @@ internal sealed class KeeperTracker(ReplicaContext context, KeeperState initialS
         IsKnown |= ownReport.Keeper == KeeperState.Answering;
         _owesLeaving = IsLeaving;
         foreach (var entry in _entries.Values) (entry.ReportedExclusivity, entry.AreClaimsReported) = (null, false);
+    }
+
+    private void Report(Operation report, IFailoverEffects effects)
+    {
+        if (_batch is null) effects.Submit(report);
+        else _batch.Add(report);
     }
 
     private void RecordStartNumber(string name, ulong startNumber) =>

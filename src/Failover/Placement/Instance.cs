@@ -22,6 +22,9 @@ internal sealed class Instance(int index, string name, ResourceSpec spec)
     /// <summary>The instances that run directly <c>with</c> this one, in table order.</summary>
     public List<Instance> Followers { get; } = [];
 
+    /// <summary>This instance and those that name it in <c>same_node_as</c>, in table order after it. Empty if none does.</summary>
+    public List<Instance> Set { get; } = [];
+
     /// <summary>The instances that must not share a node with this one, whichever of the two says so.</summary>
     public List<Instance> ApartFrom { get; } = [];
 

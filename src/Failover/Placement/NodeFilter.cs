@@ -57,6 +57,28 @@ internal sealed class NodeFilter(
         return (eligible, obstacles);
     }
 
+    /// <summary>For a set that no node can run completely: returns those on which the fewest instances fail.</summary>
+    public (List<int> Eligible, List<Obstacle> Obstacles) FindLeastFailed(List<Instance> set)
+    {
+        var (head, taken) = (set[0], FindTakenNodes(set[0]));
+        var fixedObstacles = Array.ConvertAll(members, member => FindObstacle(head, member, taken, countsFailures: false));
+        var faults = Array.ConvertAll(members, member => set.Select(each => FindFault(each, member)).OfType<Obstacle>().ToList());
+        var allowed = Enumerable.Range(0, members.Length).Where(member => fixedObstacles[member] is null).ToList();
+        var fewest = allowed.Min(member => (int?)faults[member].Count);
+        var eligible = allowed.FindAll(member => faults[member].Count == fewest);
+        var others = Enumerable.Range(0, members.Length).Except(eligible);
+        return (eligible, [.. others.Select(member => fixedObstacles[member] ?? faults[member][0])]);
+
+        Obstacle? FindFault(Instance instance, in Candidate member) =>
+            (facts[instance.Index].IsUnproven ? null : FindFailureOfNode(instance, member.Node)) ?? FindNotReady([instance], member);
+    }
+
+    /// <summary>A duplicate of an address would follow its set to any node, so it is no reason to interrupt the other members.</summary>
+    private Obstacle? FindFailureOfNode(Instance instance, NodeId node) =>
+        FindFinalFailure(instance, node) is { } failure && !(failure.Kind == RunFailureKind.AddressInUse && facts[instance.Index].IsInSet)
+            ? new Obstacle(node, ObstacleKind.Failed, instance.Name, failure)
+            : null;
+
     private Obstacle? FindObstacle(Instance instance, in Candidate member, Dictionary<NodeId, string>? taken, bool countsFailures)
     {
         Steps++;
@@ -65,8 +87,7 @@ internal sealed class NodeFilter(
         if (member.Obstacle is { } kind) return new Obstacle(node, kind, name);
         if (facts[instance.Index].HeldFollower is { } held && held.Node != node)
             return new Obstacle(node, ObstacleKind.HeldElsewhere, name, held.Name);
-        if (countsFailures && FindFinalFailure(instance, node) is { } failure)
-            return new Obstacle(node, ObstacleKind.Failed, name, failure);
+        if (countsFailures && FindFailureOfNode(instance, node) is { } failed) return failed;
         foreach (var clone in instance.RequiredClones)
         {
             Steps++;

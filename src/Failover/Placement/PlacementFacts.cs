@@ -58,6 +58,12 @@ internal sealed record PlacementFacts
     /// <summary>The instance has no influence on where its group runs.</summary>
     public bool FailsAlone { get; init; }
 
+    /// <summary>The instance has <c>same_node_as</c>, or another one names it there.</summary>
+    public bool IsInSet { get; init; }
+
+    /// <summary>For the first address of a set, while it has no holder: the node on which the other members are in service.</summary>
+    public NodeId? SetHolder { get; init; }
+
     /// <summary>The instance has never stayed up, so its failures say nothing about a node and do not move its group.</summary>
     public bool IsUnproven { get; init; }
 

@@ -6,7 +6,8 @@ namespace Membership.Failover.Placement;
 /// <remarks>
 /// Instances tied by <c>with</c> are placed as a group: a node must suit all of them, unless no node does. A wish that cannot be carried
 /// out displaces nothing: a blocked instance evicts no other, and a running one does not leave for a node on which it could not start.
-/// A group that is on a node keeps its capacity there, and the others get what is left in table order.
+/// A group that is on a node keeps its capacity there, and the others get what is left in table order. A set (<c>same_node_as</c>) is a
+/// group that has a node even if its head cannot run there.
 /// </remarks>
 internal sealed class PlacementPlanner(IReadOnlyList<PlacementFacts> facts, Candidate[] members)
 {
@@ -82,9 +83,27 @@ internal sealed class PlacementPlanner(IReadOnlyList<PlacementFacts> facts, Cand
         }
 
         // An unwanted head has a fixed wish, so a group of one needs no filtering.
-        Record(head, PlaceHead(head, group.Count == 1 ? group : group.FindAll(HasInfluence)));
-        for (var i = 1; i < group.Count; i++) Record(group[i], Follow(group[i]));
+        var wish = PlaceHead(head, group.Count == 1 ? group : group.FindAll(HasInfluence));
+        Record(head, FailInSet(head, wish));
+        foreach (var follower in group.Skip(1))
+        {
+            // Not null: a follower has a leader, which is placed before it.
+            var leading = facts[follower.Index].IsInSet ? wish : _wishes[follower.Leader!.Index]!;
+            Record(follower, FailInSet(follower, Follow(follower, leading.Target)));
+        }
     }
+
+    /// <summary>Takes the target from a member of a set that has used up its restarts there. The other members keep it.</summary>
+    private Wish FailInSet(Instance member, Wish wish) =>
+        facts[member.Index] is { IsInSet: true, IsHeld: false, IsPinnedByHold: false } && wish.Target is { } target
+        && Filter.FindFinalFailure(member, target) is { } failure
+            ? new Wish(null, PlacementCause.CannotFollow, [new(target, ObstacleKind.Failed, member.Name, failure), .. wish.Obstacles])
+            { HasFailed = true }
+            : wish;
+
+    /// <summary>Returns the facts about the head of a group. The head of a set counts as being where its members are.</summary>
+    private PlacementFacts GetGroupFacts(Instance head) =>
+        facts[head.Index] is { SetHolder: { } holder } own ? own with { Holder = holder } : facts[head.Index];
 
     private bool HasInfluence(Instance member) => facts[member.Index] is { IsWanted: true, FailsAlone: false };
 
@@ -104,7 +123,7 @@ internal sealed class PlacementPlanner(IReadOnlyList<PlacementFacts> facts, Cand
 
     private Wish PlaceHead(Instance head, List<Instance> group)
     {
-        var own = facts[head.Index];
+        var own = GetGroupFacts(head);
         if (FindFixedWish(own) is { } wish) return wish;
         if (own.RestartingOn is { } restarting) return new Wish(restarting, PlacementCause.DaemonRestarting, []);
         if (own.RestartingCopy is { } copy && PlaceCopy(copy).Target is { } same) return new Wish(same, PlacementCause.AlreadyRunning, []);
@@ -112,7 +131,8 @@ internal sealed class PlacementPlanner(IReadOnlyList<PlacementFacts> facts, Cand
             return CreateWish(head, group, _allMembers, [], couldStay: own.Holder is { } present && IndexOf(present) >= 0);
 
         var (eligible, obstacles) = Filter.FindEligiblePreferringReady(group);
-        if (eligible.Count == 0 && group.Count > 1) (eligible, obstacles) = Filter.FindEligiblePreferringReady([head]);
+        if (eligible.Count == 0 && own.IsInSet) (eligible, obstacles) = Filter.FindLeastFailed(group);
+        else if (eligible.Count == 0 && group.Count > 1) (eligible, obstacles) = Filter.FindEligiblePreferringReady([head]);
         if (eligible.Count == 0)
             return new Wish(null, PlacementCause.NoEligibleNode, obstacles) { HasFailed = obstacles.Exists(static each => each.IsFailure) };
 
@@ -128,7 +148,7 @@ internal sealed class PlacementPlanner(IReadOnlyList<PlacementFacts> facts, Cand
 
     private Wish CreateWish(Instance head, List<Instance> group, List<int> eligible, IReadOnlyList<Obstacle> obstacles, bool couldStay)
     {
-        var own = facts[head.Index];
+        var own = GetGroupFacts(head);
         var (target, cause) = Choose(head, group, eligible);
         if (!couldStay || target == own.Holder || group.TrueForAll(instance => CanMove(facts[instance.Index], target)))
             return new Wish(target, cause, obstacles);
@@ -156,13 +176,10 @@ internal sealed class PlacementPlanner(IReadOnlyList<PlacementFacts> facts, Cand
             ? [new Obstacle(holder, ObstacleKind.Leaving, follower.Name)]
             : [];
 
-    private Wish Follow(Instance follower)
+    private Wish Follow(Instance follower, NodeId? leaderTarget)
     {
         if (FindFixedWish(facts[follower.Index]) is { } wish) return wish;
-
-        // Not null: a follower has a leader, which is placed before it.
-        if (_wishes[follower.Leader!.Index]!.Target is not { } target)
-            return new Wish(null, PlacementCause.LeaderNotPlaced, ListShutdownOfHolder(follower));
+        if (leaderTarget is not { } target) return new Wish(null, PlacementCause.LeaderNotPlaced, ListShutdownOfHolder(follower));
         if (Filter.AcceptsEveryMember(follower)) return new Wish(target, PlacementCause.Colocated, []);
         var (_, obstacles) = Filter.FindEligible([follower], mustBeReady: false);
         var index = obstacles.FindIndex(obstacle => obstacle.Node == target);
@@ -178,7 +195,7 @@ internal sealed class PlacementPlanner(IReadOnlyList<PlacementFacts> facts, Cand
 
     private (NodeId Target, PlacementCause Cause) Choose(Instance head, List<Instance> group, List<int> eligible)
     {
-        var own = facts[head.Index];
+        var own = GetGroupFacts(head);
         if (own.MovedTo is { } moved && IsEligible(moved)) return (moved, PlacementCause.Moved);
 
         // A group stays until its copies are adopted. If it failed back earlier, the same copies would draw it here again, endlessly.

@@ -14,6 +14,8 @@ internal static class ResourceRelations
         {
             instance.Leader = instance.Spec.With is { } with ? byName.GetValueOrDefault(with) : null;
             instance.Leader?.Followers.Add(instance);
+            if (instance is { Spec.IsIndependent: true, Leader: { Spec.With: null } head })
+                head.Set.AddRange(head.Set.Count == 0 ? [head, instance] : [instance]);
             instance.Dependencies.AddRange(Resolve(instance.Spec.After));
             LinkToClones(instance, clones, byName);
             foreach (var other in Resolve(instance.Spec.ApartFrom))

@@ -43,6 +43,9 @@ internal sealed record Wish(NodeId? Target, PlacementCause Cause, IReadOnlyList<
     /// <summary>A better node, to which the instance does not move yet because it or a follower could not be started there.</summary>
     public NodeId? DeferredTarget { get; init; }
 
+    /// <summary>A member of the instance's set that has to stop on another node before the instance starts.</summary>
+    public Instance? LeavingMember { get; init; }
+
     /// <summary>Why the holder has to give up all its instances, such as a standby; null if it need not.</summary>
     public ObstacleKind? Eviction { get; init; }
 }

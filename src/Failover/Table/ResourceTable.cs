@@ -149,7 +149,7 @@ internal sealed class ResourceTable(TableState state, Dictionary<ulong, IReadOnl
     public void Apply(NodeId sender, Operation operation)
     {
         if (!Nodes.IsMember(sender)) return;
-        new OperationDispatcher(state).Apply(sender, operation);
+        foreach (var part in operation.ListParts()) new OperationDispatcher(state).Apply(sender, part);
         if (operation is Operation.ServerReport or Operation.ReplayReported) return;
         if (operation is Operation.ConfigurationRead) ActivateAgreedConfiguration();
         Advance();

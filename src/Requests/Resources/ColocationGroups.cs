@@ -22,8 +22,14 @@ public sealed class ColocationGroups(IReadOnlyList<ResourceStatus> resources)
     public IEnumerable<ResourceStatus> ListFollowers(ResourceStatus leader) => ListFollowers(leader, static _ => true);
 
     /// <summary>Returns the followers that stop and start with a resource. One on hold does not, and neither do its own.</summary>
-    public IEnumerable<ResourceStatus> ListRunningFollowers(ResourceStatus leader) =>
-        ListFollowers(leader, static follower => follower is { State: ResourceState.Running, IsHeld: false, IsStopped: false });
+    public IEnumerable<ResourceStatus> ListRunningFollowers(ResourceStatus leader) => ListFollowers(leader, IsRunningFreely);
+
+    /// <summary>Returns the running followers that a restart takes along. Those with <c>same_node_as</c> keep running.</summary>
+    public IEnumerable<ResourceStatus> ListRestartingFollowers(ResourceStatus leader) =>
+        ListFollowers(leader, static follower => IsRunningFreely(follower) && !follower.Spec.IsIndependent);
+
+    private static bool IsRunningFreely(ResourceStatus resource) =>
+        resource is { State: ResourceState.Running, IsHeld: false, IsStopped: false };
 
     private IEnumerable<ResourceStatus> ListFollowers(ResourceStatus leader, Func<ResourceStatus, bool> isIncluded) =>
         ListDirectFollowers(leader).Where(isIncluded).SelectMany(follower => ListFollowers(follower, isIncluded).Prepend(follower));

@@ -63,7 +63,7 @@ public sealed class ResourceCommandPlanner(IReadOnlyList<ResourceStatus> resourc
         var name = named.Count > 1 ? named[0].Spec.ConfiguredName : named[0].Spec.Name;
         var running = named.Where(static each => each is { State: ResourceState.Running, IsHeld: false, IsStopped: false }).ToList();
         RequireRestartable(running.FirstOrDefault() ?? named[0]);
-        List<ResourceStatus> followers = [.. running.SelectMany(_groups.ListRunningFollowers).Except(running)];
+        List<ResourceStatus> followers = [.. running.SelectMany(_groups.ListRestartingFollowers).Except(running)];
         return new ResourceCommandPlan([new(name, ResourceAction.Restart, default)])
         {
             Companions = followers,

@@ -66,6 +66,9 @@ public sealed record SimulatedClusterOptions
     /// <summary>The resources that the cluster manages.</summary>
     public IReadOnlyList<ResourceSpec> Resources { get; init; } = [];
 
+    /// <summary>Whether a daemon reads its keeper's events a little late, and then all that have arrived at once.</summary>
+    public bool BatchesKeeperEvents { get; init; }
+
     /// <summary>The delays of keepers and resource processes. If null, they execute commands immediately.</summary>
     public KeeperDelays? KeeperTiming { get; init; }
 
@@ -144,6 +147,8 @@ public sealed partial class SimulatedCluster
     public TimeSpan LinkDownTimeout => _options.LinkDownTimeout;
 
     internal KeeperDelays? KeeperTiming => _options.KeeperTiming;
+
+    internal bool BatchesKeeperEvents => _options.BatchesKeeperEvents;
 
     internal bool RecallsConfirmations => _options.RecallsConfirmations;
 

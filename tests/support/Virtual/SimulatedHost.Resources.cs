@@ -417,10 +417,25 @@ public sealed partial class SimulatedHost
     {
         if (AnsweredKeeperSession is not { } session) return;
         _keeperEvents.Enqueue(keeperEvent);
+        if (_world.BatchesKeeperEvents)
+        {
+            var generation = DaemonGeneration;
+            _world.ScheduleAt(_world.Now + _random.Between(1, 20_000_000), () => DeliverToNode(generation, ReadBatch));
+            return;
+        }
+
         DeliverToNode(DaemonGeneration, node =>
         {
             if (session == _keeperSession) node.OnKeeperEvent(LocalTime, _keeperEvents.Dequeue(), this);
         });
+
+        void ReadBatch(MembershipNode node)
+        {
+            if (session != _keeperSession) return;
+            KeeperEvent[] batch = [.. _keeperEvents];
+            _keeperEvents.Clear();
+            node.OnKeeperEvents(LocalTime, batch, this);
+        }
     }
 
     /// <summary>

@@ -19,7 +19,7 @@ internal static class CommandLine
     [
         "trace", "table", "speed", "contention", "no-contention", "owners", "no-owners", "fencing", "no-fencing", "services", "no-services",
         "readiness", "no-readiness", "placement", "copies", "applies", "lock-restarts", "ride-through", "grace", "no-grace", "hiccups",
-        "edits", "faults", "chosen-leases", "mounts", "checkpoints",
+        "edits", "faults", "chosen-leases", "mounts", "checkpoints", "sets",
     ];
 
     private const string Help = """
@@ -33,6 +33,7 @@ internal static class CommandLine
         --services, --no-services                                                in all runs with --owners or in none: starts by hand, holds, clean stops, slow probes, late fence devices
         --readiness, --no-readiness                                              in all runs with --owners or in none: wrong readiness reports, restarts by an operator
         --placement                                                              in all runs with --owners: a clone, capacities, unhealthy nodes, a mount that fails
+        --sets                                                                   in all runs with resources: an address set, batched reports
         --copies                                                                 with --seeds or --seed: a replicated database in every quorum mode; its messages are acknowledged writes
         --applies                                                                with --seeds or --seed: configuration applies under faults
         --lock-restarts                                                          with --seeds or --seed: locks kept during restarts
@@ -76,7 +77,7 @@ internal static class CommandLine
             ParseToggle(options, "placement") == true, options.Has("copies"), options.Has("applies"), options.Has("lock-restarts"),
             options.Has("ride-through"), ParseToggle(options, "grace"), options.Has("hiccups"),
             options.Has("edits") ? options.Has("faults") : null, options.Has("chosen-leases"), options.Has("mounts"),
-            options.Has("checkpoints"));
+            options.Has("checkpoints"), options.Has("sets"));
         if (options.Has("shrink")) return Shrink(options.GetUInt64("shrink", 0), runOptions);
         return options.Has("seed") ? RunSingleSeed(options, runOptions) : RunCampaign(options, runOptions);
     }

@@ -38,6 +38,15 @@ public sealed partial record RandomizedRunSettings
         NodeId PickNode() => new((ushort)random.Between(1, nodes + 1));
     }
 
+    private static RandomizedRunSettings WithAddressSet(RandomizedRunSettings swarm)
+    {
+        if (swarm.ClusterOptions.Resources is not [{ Name: "address" } head, ..] resources) return swarm;
+        var members = ((string[])["ip", "ip", "process"]).Select((type, index) =>
+            new ResourceSpec($"member-{index}", type, "{}") { With = head.Name, IsIndependent = true });
+        var options = swarm.ClusterOptions with { Resources = [.. resources, .. members], BatchesKeeperEvents = true };
+        return swarm with { ClusterOptions = options };
+    }
+
     /// <summary>Schedules operator commands on running nodes, until the faults end.</summary>
     internal void ScheduleOperatorCommands(SimulatedCluster world, ulong seed)
     {

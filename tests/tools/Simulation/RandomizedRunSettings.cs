@@ -120,6 +120,7 @@ public sealed partial record RandomizedRunSettings
         if (options.ChosenLeases) swarm = swarm with { MessagesPerSecond = 6, LargeMessageShare = 0, GroupActionsPerSecond = 2 };
         swarm = ReadinessFaults.AddTo(ServiceFaults.AddTo(swarm, seed, options.Services), seed, options.Readiness);
         swarm = PlacementFaults.AddTo(swarm, seed, options.Placement);
+        if (options.Sets) swarm = WithAddressSet(swarm);
         return swarm.ClusterOptions.KeeperTiming is null
             ? swarm
             : swarm with { ClusterOptions = AddOwnGraces(swarm.ClusterOptions, seed) with { Grace = ChooseGrace(seed, options.Grace) } };

@@ -22,6 +22,7 @@ namespace Membership.Simulation;
 /// <param name="ChosenLeases">Whether the run has <see cref="ChosenLeaseFaults"/> as well as lock restarts.</param>
 /// <param name="Mounts">Whether the run is one of <see cref="Mounts.MountSimulator"/>, which ignores the rest.</param>
 /// <param name="Checkpoints">Whether the run is one of <see cref="Checkpoints.CheckpointSimulator"/>, which ignores the rest.</param>
+/// <param name="Sets">Whether a run with resources has an address set, and keepers whose events arrive in batches.</param>
 public sealed record SimulationRunOptions(
     int Nodes = 5,
     bool? LockContention = null,
@@ -39,7 +40,8 @@ public sealed record SimulationRunOptions(
     bool? Edits = null,
     bool ChosenLeases = false,
     bool Mounts = false,
-    bool Checkpoints = false)
+    bool Checkpoints = false,
+    bool Sets = false)
 {
     /// <summary>These settings as command-line arguments.</summary>
     public string CommandLineArguments =>
@@ -48,7 +50,7 @@ public sealed record SimulationRunOptions(
         + (Placement ? " --placement" : "") + (Copies ? " --copies" : "") + (Applies ? " --applies" : "")
         + (LockRestarts ? " --lock-restarts" : "") + (RideThrough ? " --ride-through" : "") + FormatToggle(Grace, "grace")
         + (Hiccups ? " --hiccups" : "") + (ChosenLeases ? " --chosen-leases" : "") + (Mounts ? " --mounts" : "")
-        + (Checkpoints ? " --checkpoints" : "")
+        + (Checkpoints ? " --checkpoints" : "") + (Sets ? " --sets" : "")
         + Edits switch { true => " --edits --faults", false => " --edits", null => "" };
 
     private static string FormatToggle(bool? isEnabled, string name) =>

@@ -97,6 +97,11 @@ public class SimulationTests(ITestOutputHelper output)
     public void Chosen_leases_under_faults_violate_no_invariant(ulong seed) =>
         Assert.Empty(Simulator.Run(seed, options: new SimulationRunOptions(Nodes: 3, ChosenLeases: true)).Violations);
 
+    [Theory]
+    [MemberData(nameof(FixedSeeds))]
+    public void Address_sets_and_batched_reports_under_faults_violate_no_invariant(ulong seed) =>
+        Assert.Empty(Simulator.Run(seed, options: new SimulationRunOptions(Nodes: 3, KeeperFaults: true, Sets: true)).Violations);
+
     [Fact]
     public void Random_seeds_violate_no_invariant()
     {

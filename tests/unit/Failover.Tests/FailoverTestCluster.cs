@@ -46,6 +46,9 @@ internal sealed class FailoverTestCluster
     /// <summary>The actions of all keepers, in order.</summary>
     public List<string> KeeperActionLog { get; } = [];
 
+    /// <summary>The resources whose address another host on the network has, so that they start on no node.</summary>
+    public HashSet<string> DuplicateAddresses { get; } = [];
+
     /// <summary>The fence devices of the nodes.</summary>
     public FakeFenceDevices FenceDevices => field ??= new FakeFenceDevices(this);
 

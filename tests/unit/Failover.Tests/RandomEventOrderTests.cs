@@ -12,9 +12,12 @@ public sealed class RandomEventOrderTests
         + "job only=1,4 failback=2s; mail";
     private const string ClonesAndCapacities = "app with_copy=cache prefer=2,1 failback=always; cache copies=1,2,3 with_copy=share; "
         + "share copies=1,2,3,4 restarts=1; a needs=3/4,4,4,4 after=share; b with=a needs=1/4,4,4,4; c needs=4/4,4,4,4 exclusive";
+    private const string AddressSet = "a type=ip prefer=2,1 failback=always restarts=1; b type=ip same=a; c type=ip same=a alone; "
+        + "route type=route same=a restarts=0; notify type=hook same=a; web with=b; db with=a exclusive";
 
     [Theory]
     [InlineData(Resources)]
+    [InlineData(AddressSet)]
     [InlineData(ClonesAndCapacities)]
     public void No_resource_runs_twice_after_random_events_and_all_run_at_rest(string resources)
     {

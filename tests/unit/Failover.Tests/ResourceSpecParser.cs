@@ -27,6 +27,7 @@ internal static class ResourceSpecParser
             "with_copy" => spec with { WithCopy = value.Split(',') },
             "needs" => spec with { Needs = [ParseNeed(value)] },
             "with" => spec with { With = value },
+            "same" => spec with { With = value, IsIndependent = true },
             "after" => spec with { After = value.Split(',') },
             "apart" => spec with { ApartFrom = value.Split(',') },
             "failback" when value == "always" => spec with { Failback = Failback.Always },

@@ -14,6 +14,7 @@ public sealed class SerializationTests
         new Operation.Runs("web", 7),
         new Operation.Ended("web", ulong.MaxValue, true, false, "exit status 1, übel"),
         new Operation.Ended("web", 7, false, true, ""),
+        new Operation.Batch([new Operation.Runs("web", 7), new Operation.Ended("db", 8, true, false, "exit status 1")]),
         new Operation.KeeperChanged(true),
         new Operation.Leaving(),
         new Operation.FailbackDue("web", 7),

@@ -449,7 +449,9 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects, IKeeperL
             throw new InvalidOperationException($"node {Id} starts {spec.Name} while node {holder.Id} holds it");
         _handStartedCopies.Remove(spec.Name);   // the keeper adopts it
         _heldResources[spec.Name] = (hold, false);
-        if (FailingResources.Contains(spec.Name)) ReportEnded(spec.Name, hold, hasFailed: true, leaseEnded: false, "exit status 1");
+        if (_cluster.DuplicateAddresses.Contains(spec.Name))
+            ReportEnded(spec.Name, hold, hasFailed: true, leaseEnded: false, "address conflict", RunFailureKind.AddressInUse);
+        else if (FailingResources.Contains(spec.Name)) ReportEnded(spec.Name, hold, hasFailed: true, leaseEnded: false, "exit status 1");
         else if (!ResourcesThatHangOnStart.Contains(spec.Name)) ReportStarted(spec.Name, hold);
     });
 
@@ -554,12 +556,12 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects, IKeeperL
         Settle();
     }
 
-    private void ReportEnded(string name, ulong hold, bool hasFailed, bool leaseEnded, string reason)
+    private void ReportEnded(string name, ulong hold, bool hasFailed, bool leaseEnded, string reason, RunFailureKind? kind = null)
     {
         _heldResources.Remove(name);
         _resourcesOnHold.Remove(name);
         _troublesOnHold.Remove(name);
-        Failover.OnEnded(new Operation.Ended(name, hold, hasFailed, leaseEnded, reason), this);
+        Failover.OnEnded(new Operation.Ended(name, hold, hasFailed, leaseEnded, reason) { Failure = kind }, this);
         Settle();
     }
 
