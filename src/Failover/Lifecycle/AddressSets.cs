@@ -1,4 +1,3 @@
-using Membership.Failover.Activity;
 using Membership.Failover.Placement;
 using Membership.Links;
 
