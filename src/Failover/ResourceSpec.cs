@@ -123,6 +123,9 @@ public sealed record ResourceSpec(string Name, string Type, string Settings)
     /// <summary>This is a copy of a cluster file system, whose lock manager waits until the copy of a lost node has stopped.</summary>
     public bool SharesLocks => CopyOf is not null && Capabilities.SharesLocks(Settings);
 
+    /// <summary>The resource only reports the start and the stop of others, and takes no time to do so.</summary>
+    public bool IsNotification => Capabilities.IsNotification(Settings);
+
     /// <summary>The name in the configuration file, which all copies of a clone share.</summary>
     public string ConfiguredName => CopyOf ?? Name;
 

@@ -82,6 +82,9 @@ public abstract class ResourceDescriptor(string name)
     /// <summary>Returns true if the copies of such a resource share a lock manager, which waits for the copy of a lost node.</summary>
     public virtual bool SharesLocks(string settings) => false;
 
+    /// <summary>Returns true if such a resource only reports the starts and stops of others. No replicated decision reads this.</summary>
+    public virtual bool IsNotification(string settings) => false;
+
     /// <summary>Returns true if such a resource fails when the daemon exits, so that it must stop before the daemon restarts.</summary>
     public virtual bool EndsWithDaemon(string settings) => false;
 

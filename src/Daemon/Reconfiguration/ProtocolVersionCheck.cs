@@ -2,7 +2,6 @@ using Membership.Configuration;
 using Membership.Failover;
 using Membership.Links;
 using Membership.Quorum;
-using Membership.ResourceTypes;
 
 namespace Membership.Daemon.Reconfiguration;
 
@@ -13,8 +12,9 @@ internal static class ProtocolVersionCheck
     private static readonly Func<ClusterConfiguration, string?>[] Features =
     [
         static file => FindKey(file, "grace", static spec => spec.Grace is not null),
+        static file => FindKey(file, "same_node_as", static spec => spec.IsIndependent),
         static file => FindKey(file, "probes", static spec => spec.RequiredProbes.Any()),
-        static file => FindKey(file, "wait", static spec => spec.FindSettings<HookSettings>() is { IsDetached: true }),
+        static file => FindKey(file, "wait", static spec => spec.IsNotification),
         static file => file.Alerts.Count > 0 ? "alerts" : null,
     ];
 

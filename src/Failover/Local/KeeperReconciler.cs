@@ -49,7 +49,7 @@ internal sealed class KeeperReconciler(ReplicaContext context, KeeperTracker kee
         {
             if (wanted.Contains(name)) continue;
             if (entry.IsOnHold && context.FindInstance(name) is null) SetHold(name, entry, false, effects);
-            if (!AwaitsDependents(name, wanted)) Stop(name, entry, effects);
+            if (!AwaitsDependents(name, wanted) && !AwaitsTransition(name, wanted)) Stop(name, entry, effects);
         }
     }
 
@@ -60,7 +60,7 @@ internal sealed class KeeperReconciler(ReplicaContext context, KeeperTracker kee
     {
         foreach (var (name, entry) in keeper.Entries.ToArray())
         {
-            if (!kept.Contains(name) && !AwaitsDependents(name, kept)) Stop(name, entry, effects);
+            if (!kept.Contains(name) && !AwaitsDependents(name, kept) && !AwaitsTransition(name, kept)) Stop(name, entry, effects);
         }
     }
 
@@ -70,6 +70,12 @@ internal sealed class KeeperReconciler(ReplicaContext context, KeeperTracker kee
     private bool AwaitsDependents(string name, HashSet<string> staying) =>
         context.Table.ListDependents(name, context.Self).Any(other => keeper.Entries.ContainsKey(other) && !staying.Contains(other))
         && context.FindInstance(name) is not { Spec.Capabilities.IsAddress: true };
+
+    /// <summary>A notification follows the removal of the addresses of its set, and the notifications before it in the file.</summary>
+    private bool AwaitsTransition(string name, HashSet<string> staying) =>
+        context.FindInstance(name) is { Spec: { IsIndependent: true, IsNotification: true } }
+        && context.Table.ListEarlierMembersOfSet(name).Any(other => (other.Capabilities.IsAddress || other.IsNotification)
+            && keeper.Entries.ContainsKey(other.Name) && !staying.Contains(other.Name));
 
     private static bool IsStopping(LocalGrant grant) => grant.Phase is GrantPhase.Stopping or GrantPhase.StopFailed;
 

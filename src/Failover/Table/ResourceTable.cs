@@ -200,6 +200,10 @@ internal sealed class ResourceTable(TableState state, Dictionary<ulong, IReadOnl
             ? new DependencyGraph(Catalog).ListDependents(entry, node).Select(static edge => edge.Other.Name)
             : [];
 
+    /// <summary>Returns the members of an instance's set that precede it.</summary>
+    public IEnumerable<ResourceSpec> ListEarlierMembersOfSet(string name) =>
+        Catalog.Find(name)?.Instance.Leader?.Set.TakeWhile(member => member.Name != name).Select(static member => member.Spec) ?? [];
+
     /// <inheritdoc cref="InstanceEntry.IsCurrentHolder"/>
     public bool IsCurrentHolder(string name, NodeId node, ulong number) => Catalog.Find(name)?.IsCurrentHolder(node, number) == true;
 

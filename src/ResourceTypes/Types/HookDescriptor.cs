@@ -6,6 +6,8 @@ internal sealed class HookDescriptor() : ResourceDescriptor<HookSettings>("hook"
     public override string AddLocalFacts(string settings, LocalFacts facts) =>
         Change(settings, each => each with { Environment = facts.AddNamesTo(each.Environment) });
 
+    public override bool IsNotification(string settings) => SettingsJson.TryRead<HookSettings>(settings) is { IsDetached: true };
+
     protected override HookSettings WithChecksOf(HookSettings settings, HookSettings? source) => settings with
     {
         StartTimeoutMs = source?.StartTimeoutMs,

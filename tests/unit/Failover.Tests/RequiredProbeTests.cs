@@ -48,6 +48,17 @@ public sealed class RequiredProbeTests
     }
 
     [Fact]
+    public void Probe_of_the_first_address_stops_its_whole_set()
+    {
+        var cluster = CreatePair("web type=ip prefer=1 required=/bin/check; second type=ip same=web");
+
+        Report(cluster, 2, Fails);
+        Report(cluster, 1, Fails);
+
+        Assert.DoesNotContain("running", cluster.ResourceStatesText, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void Results_outlast_a_change_of_the_view()
     {
         var cluster = CreatePair("web prefer=1 failback=always required=/bin/check");

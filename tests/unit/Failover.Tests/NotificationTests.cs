@@ -1,0 +1,23 @@
+namespace Membership.Failover.Tests;
+
+/// <summary>Tests the order of hooks with <c>wait: false</c> in a set of addresses.</summary>
+public sealed class NotificationTests
+{
+    [Fact]
+    public void Notifications_of_a_stop_follow_the_last_address_in_the_order_of_the_file()
+    {
+        var cluster = FailoverTestCluster.CreateFormed(
+            2, "web type=ip prefer=1; web2 type=ip same=web; state notifies same=web; generic notifies same=web");
+        cluster[1].ResourcesThatIgnoreStop.Add("web2");
+
+        cluster.SetStandby(1);
+        cluster.RunForSeconds(2);
+        Assert.DoesNotContain(cluster.KeeperActionLog, static line => line is "1 stops state" or "1 stops generic");
+        cluster[1].FailResource("web2");
+        cluster.RunForSeconds(2);
+
+        Assert.Equal(
+            ["1 stops state", "1 stops generic", "2 starts state", "2 starts generic"],
+            cluster.KeeperActionLog.Where(static line => !line.Contains("web", StringComparison.Ordinal)).Skip(2));
+    }
+}
