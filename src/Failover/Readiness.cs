@@ -45,6 +45,7 @@ public readonly record struct NotReadyNode(NodeId Node, NotReadyCause Cause)
         NotReadyCause.UnitMasked => (ReasonCodes.UnitMasked, "its systemd unit is masked"),
         NotReadyCause.ScriptMissing => (ReasonCodes.ScriptMissing, "its script is missing or not executable"),
         NotReadyCause.ProgramMissing => (ReasonCodes.ProgramMissing, "its program is missing or not executable"),
+        NotReadyCause.HealthCommandMissing => (ReasonCodes.ProgramMissing, "its health command is missing or not executable"),
         NotReadyCause.InterfaceMissing => (ReasonCodes.InterfaceMissing, "there is no network interface for it"),
         NotReadyCause.NoCarrier => (ReasonCodes.NoCarrier, "its network interface is down or has no carrier"),
         NotReadyCause.AgentMissing => (ReasonCodes.AgentMissing, "its OCF agent is not installed"),

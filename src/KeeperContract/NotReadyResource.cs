@@ -54,4 +54,8 @@ public enum NotReadyCause : byte
     /// <summary>Reported only for a proposed resource, because a member of release 0.1.0 cannot decode it.</summary>
     [JsonStringEnumMemberName("account-missing")]
     AccountMissing = 13,
+
+    /// <summary>Reported only for a proposed resource, for the same reason. An active one has <see cref="ProgramMissing"/>.</summary>
+    [JsonStringEnumMemberName("health-command-missing")]
+    HealthCommandMissing = 14,
 }

@@ -61,7 +61,7 @@ internal sealed class StartForecast(FailoverState state, IReadOnlyList<ResourceS
             : _active[each.Name].NotReady.Where(known => known.Node == node).Select(static NotReadyCause? (known) => known.Cause)
                 .FirstOrDefault()
         where cause is not (null or NotReadyCause.RouterListening)
-        let reason = new NotReadyNode(node, cause.Value).Reason
+        let reason = NeedsCheck(each, node) ? MissingItem.Describe(each, cause.Value) : MissingItem.DescribeActive(each, cause.Value)
         select each == spec ? reason : $"it needs {each.Name}, and {reason}").FirstOrDefault();
 
     private IEnumerable<ResourceSpec> ListPathToHead(ResourceSpec spec)

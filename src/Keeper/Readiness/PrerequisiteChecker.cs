@@ -26,7 +26,7 @@ internal sealed class PrerequisiteChecker(IReadOnlyList<IResourceType> types, St
             // The link check of an address must not depend on a file system.
             return type is not { Descriptor.IsAddress: true }
                 && ResourceCommonSettings.Parse(target.Settings).Health?.Command is [var command, ..]
-                && CreateFileCheck(target, NotReadyCause.ProgramMissing, [command]) is { } health
+                && CreateFileCheck(target, NotReadyCause.HealthCommandMissing, [command]) is { } health
                 ? (check ?? health) with { ReadsFiles = true, FindFault = () => check?.FindFault() ?? health.FindFault() }
                 : check;
         }

@@ -80,7 +80,8 @@ internal sealed class ReadinessMonitor(PrerequisiteChecker checker, ChannelWrite
            where check.ReadsFiles == readingFiles
            let fault = check.FindFault()
            where fault is not null
-           select new NotReadyResource(check.Name, fault.Value),
+           let cause = fault is NotReadyCause.HealthCommandMissing ? NotReadyCause.ProgramMissing : fault.Value
+           select new NotReadyResource(check.Name, cause),
     ];
 
     private PrerequisiteCheck CreateCheck(KeeperCommand.AddReadinessTarget target) =>

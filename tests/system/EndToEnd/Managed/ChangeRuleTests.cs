@@ -24,7 +24,9 @@ public sealed class ChangeRuleTests : IAsyncLifetime, IAsyncDisposable
         var misspelt = Apply("{ name: app, type: process, command: [/usr/bin/slep], prefer: n2 }");
 
         await _cluster.RunAsync(1, $"{misspelt} --dry-run", 65, "app is running", "its program is missing", "--force");
-        await _cluster.RunAsync(3, misspelt, 65, "nothing was changed");
+        await _cluster.RunAsync(3, misspelt, 65, "nothing was changed", "(/usr/bin/slep)");
+        await _cluster.RunAsync(
+            1, Apply($"{{ name: app, {Sleep}, health: {{ command: [/usr/bin/ture] }} }}"), 65, "its health command", "(/usr/bin/ture)");
         await _cluster.RunAsync(1, "resource set app user=nobdy --yes", 65, "its user or group does not exist");
         await _cluster.RunAsync(1, Apply("{ name: app, type: systemd, unit: ngnix }"), 65, "its systemd unit is not installed");
         await _cluster.RunAsync(
