@@ -78,6 +78,7 @@ internal sealed class TableSimulation(ResourceTable table, QuorumState quorum)
         table.AddConfiguration(digest, resources);
         foreach (var (node, member) in State.Members.ToArray()) State.Members[node] = member with { Digest = digest };
         var mistaken = ListCopiesOfRivals().ToList();
+        ForgetFindingsAboutOldSettings(resources);
         table.ActivateAgreedConfiguration();
 
         // With its new settings, the next probe no longer takes the rival for the instance.
@@ -126,6 +127,23 @@ internal sealed class TableSimulation(ResourceTable table, QuorumState quorum)
         }
 
         return hasAnswered;
+    }
+
+    /// <summary>The keepers check new settings again, and the table forgets the failures of an instance that has not come up.</summary>
+    private void ForgetFindingsAboutOldSettings(IReadOnlyList<ResourceSpec> resources)
+    {
+        HashSet<string> redefined = [];
+        foreach (var spec in resources)
+        {
+            if (State.Catalog.Find(spec.Name) is not { } entry || (entry.Spec.Type, entry.Spec.Settings) == (spec.Type, spec.Settings))
+                continue;
+            redefined.Add(spec.Name);
+            if (!entry.IsRunning) InstanceEvents.OnResetFailures(State.Catalog, entry);
+        }
+
+        foreach (var (node, member) in State.Members.ToArray())
+            State.Members[node] = member.WithNotReady(
+                [.. member.ListNotReady().Where(each => each.Cause == NotReadyCause.StateUnwritable || !redefined.Contains(each.Name))]);
     }
 
     /// <summary>Returns the unmanaged copies that really are another instance with a common claim.</summary>

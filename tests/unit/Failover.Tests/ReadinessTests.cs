@@ -105,6 +105,30 @@ public sealed class ReadinessTests
         Assert.Equal([members[2], members[2], members[0]], state.Resources.Select(resource => resource.Owner));
     }
 
+    [Fact]
+    public void Forecast_of_new_settings_ignores_the_reports_and_failures_of_the_old_ones()
+    {
+        var cluster = FailoverTestCluster.CreateFormed(3, "job run=slep prefer=1,2,3 restarts=0");
+        foreach (var node in (int[])[1, 2, 3]) SetNotReady(cluster, node, "job");
+        cluster[2].ResourcesThatHangOnStart.Add("job");
+        cluster[1].FailResource("job");
+        cluster.RunForSeconds(1);
+        Assert.Equal("job@2 starting", cluster.ResourceStatesText);
+
+        Assert.Equal((ResourceState.Running, 0), Predict("job run=sleep prefer=1,2,3 restarts=0", static job => job.NotReady.Count));
+        Assert.Equal((ResourceState.Running, 0), Predict("job run=sleep only=1 restarts=0", static job => job.Failures.Count));
+        Assert.NotEqual(0, Predict("job run=slep prefer=3,2,1 restarts=0", static job => job.NotReady.Count).Count);
+
+        (ResourceState State, int Count) Predict(string file, Func<ResourceStatus, int> count)
+        {
+            // Not null: there are resources.
+            var job = cluster[1].Failover.Forecast!.After(
+                [.. cluster.Nodes.Select(static node => node.Id)], cluster.CreateQuorumState(cluster[1], cluster[1].View), [],
+                ResourceSpecParser.Parse(file)).State.Resources[0];
+            return (job.State, count(job));
+        }
+    }
+
     private static void SetNotReady(FailoverTestCluster cluster, int node, params string[] names)
     {
         cluster[node].ReportNotReady([.. names.Select(name => new NotReadyResource(name, NotReadyCause.UnitMissing))]);
