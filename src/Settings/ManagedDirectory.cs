@@ -1,3 +1,5 @@
+using System.Globalization;
+
 namespace Membership.Settings;
 
 /// <summary>The directory of a node's configuration file, with the files that control <c>mbr config apply</c>.</summary>
@@ -9,6 +11,8 @@ public sealed record ManagedDirectory(string ConfigurationFile)
 
     /// <summary>The name of the file that holds the <see cref="InstalledVersion"/>. Its mode is 0600.</summary>
     public const string InstalledVersionName = "installed-version";
+
+    private const string BackupLabel = "Restored from the backup of ";
 
     /// <summary>The absolute path of the directory.</summary>
     public string Location => Path.GetDirectoryName(ConfigurationFile) ?? "/";
@@ -24,6 +28,26 @@ public sealed record ManagedDirectory(string ConfigurationFile)
 
     /// <summary>Whether the marker exists. The keeper also checks the marker's owner before it writes anything.</summary>
     public bool IsManaged => File.Exists(MarkerFile);
+
+    /// <summary>Returns the content of the marker.</summary>
+    /// <param name="backup">The date of the backup from which the node is restored, or null.</param>
+    public static string FormatMarker(DateTimeOffset? backup) =>
+        "The cluster writes the configuration in this directory. To opt out, run: mbr cluster unmanage\n"
+        + (backup is { } date ? string.Create(CultureInfo.InvariantCulture, $"{BackupLabel}{date:O}\n") : "");
+
+    /// <summary>Returns the date of the backup from which the node was restored. Null if there was none, or if that is unknown.</summary>
+    public DateTimeOffset? ReadBackupDate()
+    {
+        try
+        {
+            return File.ReadAllText(MarkerFile).Split(BackupLabel) is [_, var text]
+                && DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, out var date) ? date : null;
+        }
+        catch (Exception error) when (error is IOException or UnauthorizedAccessException)
+        {
+            return null;
+        }
+    }
 
     /// <summary>Reads the installed version. Returns null if the file is missing or damaged, which leads to a new installation.</summary>
     public InstalledVersion? ReadInstalledVersion() =>

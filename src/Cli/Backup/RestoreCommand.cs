@@ -78,7 +78,7 @@ internal sealed class RestoreCommand
                 cluster, node, setup.Files.ConfigurationFile, created, backup.Checkpoints.Count, setup.StartsService),
             $"restored {node} of the cluster {cluster} as of {date}, with {Plural.Format(backup.Checkpoints.Count, "checkpoint")}");
         if (plan.Configuration.Nodes.Select(static each => each.Name).Where(name => name != node).ToList() is [_, ..] others)
-            context.ReportProgress($"the cluster starts once the backup is also restored on {NameListFormatter.Join(others)}");
+            context.ReportProgress($"the cluster starts once the same backup is restored on {NameListFormatter.Join(others)}");
         return ExitCode.Ok;
     }
 

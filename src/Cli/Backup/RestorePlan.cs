@@ -55,7 +55,7 @@ internal sealed class RestorePlan
         foreach (var (path, content) in _secrets) DurableFile.WriteSecret(path, content);
         DurableFile.Delete(_files.UnfinishedSetupFile);
         // The new cluster numbers its versions from 1 again.
-        if (_backup.Manifest.Managed) ManageCommands.WriteMarker(_files, null);
+        if (_backup.Manifest.Managed) ManageCommands.WriteMarker(_files, null, _backup.Manifest.Created);
         else
         {
             DurableFile.Delete(_files.MarkerFile);

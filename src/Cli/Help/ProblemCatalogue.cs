@@ -282,12 +282,17 @@ internal static class ProblemCatalogue
             + "file changed, or a managed node has a [pending edit](changes.md#pending-edits).",
             "Run `mbr config diff`. Then run `mbr config apply` on the node whose file is right, or see [pending "
             + "changes](../recipes/manual-setup.md#pending-changes) in a manual setup."),
+        new("backups-differ", "warning, critical",
+            "The nodes of a rebuilt, managed cluster were restored from different backups. This is critical if their resources differ, "
+            + "because none of them starts.",
+            "Run `mbr config apply --overwrite` on a node that has the right backup."),
         new("join-unfinished", "warning",
             "A new node runs without a vote, because `mbr cluster join` has not completed on it.",
             "If the join was interrupted, [continue it](changes.md#continue-an-interrupted-join)."),
         new("not-installed", "warning",
             "A node cannot install the desired version of the managed configuration, or no running node has its files. Changes to "
-            + "nodes and resources wait until every member has installed them.",
+            + "nodes and resources wait until every member has installed them. Or a node is unmanaged among managed ones, and refuses "
+            + "every change.",
             "Remove the cause that the problem gives. If the version is lost, replace it with `mbr config apply --overwrite`."),
         new("restart-needed", "note",
             "A node's configuration file has a change that needs a daemon restart, such as a new address. The old value stays active "

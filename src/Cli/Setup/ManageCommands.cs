@@ -53,13 +53,12 @@ internal static class ManageCommands
     }
 
     /// <summary>Records the installed version, and only then opts the node in.</summary>
-    public static void WriteMarker(ManagedDirectory files, InstalledVersion? installed)
+    /// <param name="backup">The date of the backup from which the node is restored. The members compare it.</param>
+    public static void WriteMarker(ManagedDirectory files, InstalledVersion? installed, DateTimeOffset? backup = null)
     {
         if (installed is null) DurableFile.Delete(files.InstalledVersionFile);
         else DurableFile.Write(files.InstalledVersionFile, installed.Format(), NewFile.SecretMode);
-        DurableFile.Write(
-            files.MarkerFile, "The cluster writes the configuration in this directory. To opt out, run: mbr cluster unmanage\n",
-            NewFile.PublicMode);
+        DurableFile.Write(files.MarkerFile, ManagedDirectory.FormatMarker(backup), NewFile.PublicMode);
     }
 
     private static async Task<string> FindFileAsync(CommandContext context, CancellationToken cancellationToken)

@@ -74,7 +74,7 @@ internal static class KeeperProblems
     private static IEnumerable<Problem> DetectResourcesSectionMismatch(ProblemFacts facts)
     {
         if (facts.Resources?.State is not { IsPrimary: true, NodesWithOtherConfiguration: { Count: > 0 } differing } state) return [];
-        return state.ConfigurationDigest > 0 ? differing.Select(node => CreateSectionMismatchProblem(facts.NameOf(node)))
+        return !facts.AwaitsMatchingResources ? differing.Select(node => CreateSectionMismatchProblem(facts.NameOf(node)))
             :
             [
                 CreateSectionMismatchProblem(facts.Configuration.ClusterName) with

@@ -25,6 +25,9 @@ internal sealed record MemberProblemReport(
     /// <summary>The member's part in sending alerts, or null if it has no receivers.</summary>
     public AlertReport? Alerts { get; private init; }
 
+    /// <summary>Null unless the member is managed.</summary>
+    public ManagedNodeReport? Managed { get; private init; }
+
     /// <summary>Parses a member's report. An unparsable report yields a single <c>report-unreadable</c> problem.</summary>
     /// <param name="from">The node that sent the report.</param>
     /// <param name="report">The serialized report.</param>
@@ -43,7 +46,7 @@ internal sealed record MemberProblemReport(
                 ],
                 [.. parsed.Hidden.Where(static entry => entry.Id.Length is > 0 and <= NameLengthMax).Take(HiddenProblems.EntriesMax)],
                 at, parsed.UnixMs == 0 ? null : TimeSpan.FromMilliseconds(parsed.UnixMs - clock.ToUnixTimeMilliseconds()))
-            { Logins = parsed.Logins, Alerts = parsed.Alerts };
+            { Logins = parsed.Logins, Alerts = parsed.Alerts, Managed = parsed.Managed };
         }
         catch (InvalidProtocolBufferException)
         {

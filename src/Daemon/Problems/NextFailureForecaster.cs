@@ -55,6 +55,7 @@ internal sealed class NextFailureForecaster(RingHost host, TimeProvider time)
     public async Task<string> GetForecastAsync(
         ProblemFacts facts, IReadOnlyCollection<string> diskFullNodes, bool isRequested, CancellationToken cancellationToken)
     {
+        if (facts.AwaitsMatchingResources) return "The cluster has no active resources yet, so it protects no service.";
         var last = _cachedForecast;
         if (facts.Quorum is not { View: not null } quorum || !facts.IsFresh) return last?.Text ?? "";
         var resources = facts.Resources?.State.Resources ?? [];

@@ -23,6 +23,7 @@ internal static class ProblemDetectors
         HostProblems.Detect,
         ClusterProblems.Detect,
         DistributionProblems.Detect,
+        ManagementProblems.Detect,
         NextStartProblems.Detect,
         DisturbanceProblems.Detect,
         AlertProblems.Detect,

@@ -58,6 +58,13 @@ internal sealed record ProblemFacts(
     /// <summary>True if this node has opted in to <c>mbr config apply</c>.</summary>
     public bool IsManaged { get; init; }
 
+    /// <summary>The members that are known to have opted in, including this node.</summary>
+    public IReadOnlyDictionary<NodeId, V1.ManagedNodeReport> ManagedMembers { get; init; } = new Dictionary<NodeId, V1.ManagedNodeReport>();
+
+    /// <summary>True if no <c>resources</c> section has become active yet, because the members' files have never matched.</summary>
+    public bool AwaitsMatchingResources =>
+        Resources?.State is { IsPrimary: true, ConfigurationDigest: 0, NodesWithOtherConfiguration.Count: > 0 };
+
     /// <summary>True if <c>mbr cluster join</c> has not completed on this node, and the node has no votes.</summary>
     public bool IsJoinUnfinished { get; init; }
 

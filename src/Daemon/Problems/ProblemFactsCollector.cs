@@ -61,15 +61,18 @@ internal sealed class ProblemFactsCollector(
         var (ring, isFresh) = await status.GetAsync(cancellationToken);
         var activeConfiguration = ring?.Configuration ?? configuration.Value;
         var hostFacts = hostInspector.CollectFacts(activeConfiguration);
+        var directory = new Settings.ManagedDirectory(reload.LastValidFile.FilePath);
+        var managed = registry.ReadManagedReports().ToDictionary();
+        if (directory.IsManaged) managed[self.Id] = new() { BackupUnixMs = directory.ReadBackupDate()?.ToUnixTimeMilliseconds() ?? 0 };
         return new ProblemFacts(
             activeConfiguration, self, ring, isFresh, quorumStates.Current?.State ?? ring?.Quorum, resources.StateHistory.Current,
             process(), formatter)
         {
             Host = hostFacts,
             IsStateDiskHung = Disk is { IsHung: true },
-            IsManaged = new Settings.ManagedDirectory(reload.LastValidFile.FilePath).IsManaged,
-            IsJoinUnfinished = reload.LastValidFile.FindNode(self.Id) is { Votes: 0 }
-                && File.Exists(new Settings.ManagedDirectory(reload.LastValidFile.FilePath).UnfinishedSetupFile),
+            IsManaged = managed.ContainsKey(self.Id),
+            ManagedMembers = managed,
+            IsJoinUnfinished = reload.LastValidFile.FindNode(self.Id) is { Votes: 0 } && File.Exists(directory.UnfinishedSetupFile),
             MissingSecretFile = _secretFiles.Get(self, reload.LastValidFile, file => [.. BundledSecrets.ListResourcePaths(file, self.Id)])
                 .FirstOrDefault(static path => !File.Exists(path)),
             NextStart = NextStart?.CollectFacts(hostFacts.Configuration) ?? NextStartFacts.Healthy,

@@ -100,6 +100,7 @@ internal sealed record ProblemKind(string Name, params ProblemLevel[] Levels)
     public static readonly ProblemKind ConfigurationFileError = new("file-mistake", Warning);
     public static readonly ProblemKind ConfigurationNotApplied = new("configuration", Note);
     public static readonly ProblemKind ConfigurationNotInstalled = new("not-installed", Warning);
+    public static readonly ProblemKind BackupsDiffer = new("backups-differ", Warning, Critical);
     public static readonly ProblemKind JoinUnfinished = new("join-unfinished", Warning);
     public static readonly ProblemKind RestartNeeded = new("restart-needed", Note);
     public static readonly ProblemKind ResourcesSectionMismatch = new("resources-differ", Note, Critical);
@@ -140,7 +141,7 @@ internal sealed record ProblemKind(string Name, params ProblemLevel[] Levels)
         NodeLost, NodeFrozen, NodeReceivesNothing, NodePairDisconnected, NodeNotAdmitted, DuplicateNodeId, WrongKey, Standby, KeeperMissing,
         NodeUnhealthy, Partition, KeeperVersion, NftToolMissing, LinkDown, LinkLossy, LinkLowMtu, NameUnresolved, NameMismatch, Witness,
         DiskFull, DiskLow, DiskFailing, CheckpointsUnavailable, CheckpointsNotStored, CheckpointsNotMoved, CheckpointsAlmostFull,
-        ConfigurationFileError, ConfigurationNotApplied, ConfigurationNotInstalled, RestartNeeded,
+        ConfigurationFileError, ConfigurationNotApplied, ConfigurationNotInstalled, BackupsDiffer, RestartNeeded,
         JoinUnfinished, ResourcesSectionMismatch, LinkSlow, NodeSlow, Disturbance, NodeFileOutdated,
         NodeRemoved, NodeUnknown, LinkUnbound, ResourceCircle,
         CertificateExpiring, ClockSkew, UpgradeIncomplete, MixedVersions, RingThreadStalls, ClientSlow, FaultInjection, ReportUnreadable,

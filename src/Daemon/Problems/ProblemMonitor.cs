@@ -121,7 +121,7 @@ internal sealed class ProblemMonitor(
 
     private async Task ReportAsync(ProblemFacts facts, IEnumerable<Problem> detected, CancellationToken cancellationToken)
     {
-        if (registry.BuildReport(detected) is { } report
+        if (registry.BuildReport(detected, facts.ManagedMembers.GetValueOrDefault(facts.Self.Id)) is { } report
             && !await host.InvokeAsync(loop => loop.Node.Report(loop.Now, report, loop), cancellationToken))
             registry.ScheduleReportRetry(retrySoon: facts.Quorum is { OutdatedMembers.Count: 0, RefusedMembers.Count: 0 });
     }

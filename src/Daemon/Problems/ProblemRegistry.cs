@@ -141,20 +141,10 @@ internal sealed class ProblemRegistry(NodeId self, TimeProvider time)
     }
 
     /// <summary>Returns the latest alert report of each other member that has receivers.</summary>
-    public IReadOnlyDictionary<NodeId, AlertReport> ReadAlertReports()
-    {
-        lock (_gate)
-        {
-            ParsePendingReports();
-            Dictionary<NodeId, AlertReport> reports = [];
-            foreach (var (node, reported) in _memberReports)
-            {
-                if (reported.Alerts is { } alerts) reports[node] = alerts;
-            }
+    public IReadOnlyDictionary<NodeId, AlertReport> ReadAlertReports() => ReadParts(static report => report.Alerts);
 
-            return reports;
-        }
-    }
+    /// <summary>Returns the latest report of each other member that is managed.</summary>
+    public IReadOnlyDictionary<NodeId, ManagedNodeReport> ReadManagedReports() => ReadParts(static report => report.Managed);
 
     /// <summary>Restores the hidden problems that an earlier daemon run saved.</summary>
     public void RestoreHidden(IEnumerable<HiddenProblem> entries)
@@ -229,7 +219,7 @@ internal sealed class ProblemRegistry(NodeId self, TimeProvider time)
     /// Builds the report for the other members, or returns null if they are up to date. A message in which only digits changed does not
     /// trigger a new report.
     /// </summary>
-    public byte[]? BuildReport(IEnumerable<Problem> detected)
+    public byte[]? BuildReport(IEnumerable<Problem> detected, ManagedNodeReport? managed = null)
     {
         lock (_gate)
         {
@@ -241,7 +231,8 @@ internal sealed class ProblemRegistry(NodeId self, TimeProvider time)
             var fingerprint = string.Join(
                 '\n',
                 localProblems.Select(static problem =>
-                    $"{problem.Id} {problem.Level} {string.Concat(problem.Text.Where(static each => !char.IsAsciiDigit(each)))}"));
+                    $"{problem.Id} {problem.Level} {string.Concat(problem.Text.Where(static each => !char.IsAsciiDigit(each)))}")
+                    .Append($"{managed?.BackupUnixMs}"));
             var clock = time.GetUtcNow() - time.GetElapsedTime(_startTimestamp);   // constant unless the wall clock is adjusted
             if (!Volatile.Read(ref _mustReport) && fingerprint == _lastReportFingerprint
                 && (clock - _lastReportedClock).Duration() < ClockAdjustmentThreshold)
@@ -254,6 +245,7 @@ internal sealed class ProblemRegistry(NodeId self, TimeProvider time)
                 Hidden = { _hidden.Entries },
                 Logins = { _logins?.All ?? [] },
                 Alerts = _alerts,
+                Managed = managed,
                 UnixMs = time.GetUtcNow().ToUnixTimeMilliseconds(),
             }.ToByteArray();
         }
@@ -267,6 +259,22 @@ internal sealed class ProblemRegistry(NodeId self, TimeProvider time)
     {
         Volatile.Write(ref _mustReport, true);
         if (retrySoon) NotifyChanged();
+    }
+
+    private Dictionary<NodeId, T> ReadParts<T>(Func<MemberProblemReport, T?> getPart)
+        where T : class
+    {
+        lock (_gate)
+        {
+            ParsePendingReports();
+            Dictionary<NodeId, T> parts = [];
+            foreach (var (node, reported) in _memberReports)
+            {
+                if (getPart(reported) is { } part) parts[node] = part;
+            }
+
+            return parts;
+        }
     }
 
     /// <summary>Removes the problems that have not lasted long enough yet, and schedules another evaluation for them.</summary>

@@ -4,6 +4,7 @@ using Membership.Cli.Access;
 using Membership.Cli.Backup;
 using Membership.Cli.Run;
 using Membership.Configuration;
+using Membership.Settings;
 
 namespace Membership.Cli.Tests.Backup;
 
@@ -35,6 +36,7 @@ public sealed class RestoreTests : IDisposable
 
         Assert.Equal(["job.secret", "managed", "membership.yaml", "web.key"], ListFiles("etc"));
         Assert.Equal(Text, await File.ReadAllTextAsync(_scratch["etc/membership.yaml"]));
+        Assert.Equal(Sample.Manifest.Created, new ManagedDirectory(_scratch["etc/membership.yaml"]).ReadBackupDate());
         Assert.All(
             ["etc/job.secret", "etc/web.key", "state/checkpoints.restored"],
             (string file) => Assert.Equal(NewFile.SecretMode, File.GetUnixFileMode(_scratch[file])));

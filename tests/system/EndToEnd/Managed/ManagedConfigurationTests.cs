@@ -99,6 +99,7 @@ public sealed class ManagedConfigurationTests : IAsyncLifetime, IAsyncDisposable
 
         File.Delete(_cluster.GetPath(2, "managed"));
         await _cluster.RunAsync(1, _cluster.PrepareApply("# one\n"), 65, "n2", "mbr cluster manage");
+        await _cluster.WaitForAsync(1, "problem list", "n2 is not managed");
         _cluster.AssertFiles("");
     }
 

@@ -67,6 +67,34 @@ public sealed class BackupTests(ITestOutputHelper output) : IDisposable
     }
 
     [Fact]
+    public async Task Nodes_with_different_backups_are_named_and_the_advice_ends_that()
+    {
+        await _hosts.InitAsync();
+        await _hosts.AddAsync(2);
+        foreach (var node in (int[])[1, 2])
+        {
+            await RunAsync(1, "resource", "add", $"job{node}", "consumer", "--yes");
+            await RunAsync(1, "cluster", "backup", $"{Archive}{node}");
+        }
+
+        foreach (var node in (int[])[1, 2]) await EraseAsync(node);
+        foreach (var node in (int[])[1, 2])
+        {
+            File.Copy(_hosts.PathOf(1, $"web.tar{node}"), Archive, overwrite: true);
+            await ExpectExitAsync(Restore(node));
+            await _hosts.StartAsync(node);
+        }
+
+        await _hosts.WaitForAsync(1, ["status"], static text =>
+            text.Contains("No services are running, because the nodes were restored from different", StringComparison.Ordinal)
+            && text.Contains("on n2: mbr config apply --overwrite", StringComparison.Ordinal));
+        await RunAsync(2, "config", "apply", "--overwrite", "--yes");
+
+        await _hosts.WaitForAsync(1, ["problem", "list", "--json"], static text => !text.Contains("-differ", StringComparison.Ordinal));
+        await RunAsync(1, "resource", "show", "job2");
+    }
+
+    [Fact]
     public async Task Backup_needs_quorum_for_checkpoints_but_not_all_nodes()
     {
         await _hosts.InitAsync();
