@@ -33,7 +33,10 @@ public abstract record AlertTarget
     public sealed record Command(IReadOnlyList<string> Arguments) : AlertTarget;
 
     /// <summary>Mail addresses that the host's <c>sendmail</c> can reach.</summary>
-    public sealed record Mail(IReadOnlyList<string> Recipients) : AlertTarget;
+    public sealed record Mail(IReadOnlyList<string> Recipients) : AlertTarget
+    {
+        public const string SendmailPath = "/usr/sbin/sendmail";
+    }
 }
 
 /// <summary>One item of the <c>alerts</c> section.</summary>

@@ -20,6 +20,7 @@ public static class ConfigurationCheck
     {
         var result = await OcfConfigurationReview.ReviewAsync(await ReadWithAgentsAsync(file, content, self), file, OcfAgentName.Root);
         result = await ReplicationReview.ReviewAsync(VirtualRouterReview.Review(result, file), file);
+        result = AlertProgramReview.Review(result, file);
         return CheckLinkNetworks(CheckCertificates(CheckSecretFiles(CheckKeyFile(SecretReferenceReview.Review(result, file)))));
     }
 

@@ -7,7 +7,6 @@ namespace Membership.Daemon.Alerts;
 /// <summary>Makes one attempt to deliver a message, within the receiver's time limit. Thread-safe.</summary>
 internal sealed class AlertTransport(KeeperAlertClient keeper, TimeProvider time)
 {
-    private const string SendmailPath = "/usr/sbin/sendmail";
     private const int ErrorLengthMax = 400;
 
     /// <summary>The keeper enforces a program's time limit. This is how much longer the daemon waits for the keeper's answer.</summary>
@@ -26,7 +25,8 @@ internal sealed class AlertTransport(KeeperAlertClient keeper, TimeProvider time
             {
                 AlertTarget.Webhook hook => WebhookClient.PostAsync(hook, message.ToJson(), limit.Token),
                 AlertTarget.Command command => RunAsync(command.Arguments, message.ToJson()),
-                AlertTarget.Mail mail => RunAsync([SendmailPath, "-i", "--", .. mail.Recipients], message.ToMail(mail.Recipients)),
+                AlertTarget.Mail mail =>
+                    RunAsync([AlertTarget.Mail.SendmailPath, "-i", "--", .. mail.Recipients], message.ToMail(mail.Recipients)),
                 _ => throw new UnreachableException($"receiver {receiver.Name} has an unknown target"),
             });
             return error is null ? null : Printable.Escape(error.TrimEnd('.'), ErrorLengthMax);

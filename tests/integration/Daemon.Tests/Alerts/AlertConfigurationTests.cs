@@ -67,6 +67,21 @@ public sealed class AlertConfigurationTests
         Assert.Equal(["a.url", "a.secret"], BundledSecrets.ListNames(file));
     }
 
+    [Theory]
+    [InlineData("/bin/sh", false)]
+    [InlineData("/no/such/program", true)]
+    [InlineData("/etc/passwd", true)]
+    [InlineData("/etc", true)]
+    public async Task Check_warns_of_a_program_that_cannot_run(string program, bool isMissing)
+    {
+        var file = Encoding.UTF8.GetBytes($"{Header}alerts: [{{ name: a, url: \"http://h\" }}, {{ name: b, command: [{program}] }}]\n");
+
+        var result = await ConfigurationCheck.CheckAsync("/no/such/directory/membership.yaml", file, null);
+
+        Assert.NotNull(result.Configuration);
+        Assert.Equal(isMissing, result.Warnings.Any(static each => each is { Path: "alerts[1].command[0]", Line: 4 }));
+    }
+
     [Fact]
     public void First_receiver_is_refused_with_the_names_of_the_old_nodes()
     {
