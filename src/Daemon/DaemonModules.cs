@@ -205,9 +205,11 @@ internal sealed class DaemonModules
     {
         var (launcher, time) = (CreateKeeperLauncher(), TimeProvider.System);
         var transport = new AlertTransport(new KeeperAlertClient(_parts.KeeperDirectory, LaunchKeeper, time), time);
+        var directory = _parts.DaemonContext.StateDirectory;
+        var waiting = new WaitingAlertsFile(directory, error => Log.StateDirectoryWarning(Logger, directory, error));
         var dispatcher = new AlertDispatcher(
             Self.Id, CurrentConfiguration, () => reload.LastValidFile.Alerts, _parts.Problems, _parts.RingRecords.QuorumStates, transport,
-            Logger, time);
+            waiting, Logger, time);
         _parts.HistoryRecorder.Recorded += dispatcher.OnRecorded;
         return [dispatcher, new AlertApi(dispatcher)];
 

@@ -15,7 +15,8 @@ namespace Membership.Daemon.Alerts;
 /// <param name="problems">Provides the problem list, and carries the reports between the members.</param>
 internal sealed class AlertDispatcher(
     NodeId self, CurrentConfiguration current, Func<IReadOnlyList<AlertReceiver>> getReceivers, ProblemRegistry problems,
-    QuorumHistory quorum, AlertTransport transport, ILogger logger, TimeProvider time) : IDaemonModule, IAlertEffects
+    QuorumHistory quorum, AlertTransport transport, WaitingAlertsFile file, ILogger logger, TimeProvider time)
+    : IDaemonModule, IAlertEffects
 {
     private static readonly TimeSpan TickInterval = TimeSpan.FromSeconds(1);
 
@@ -64,20 +65,24 @@ internal sealed class AlertDispatcher(
         _stopping = cancellationToken;
         var planner = new AlertPlanner(new AlertSender(self, time.GetUtcNow().ToUnixTimeMilliseconds()), this);
         var (timer, start) = (new HousekeepingTimer(TickInterval, time), time.GetTimestamp());
+        await Task.Yield();   // a hung disk must not delay the start of other modules
         try
         {
-            do await TickAsync(planner, time.GetElapsedTime(start));
-            while (await timer.WaitForNextTickAsync(cancellationToken));
+            await TickAsync(planner, time.GetElapsedTime(start), file.Take());
+            while (await timer.WaitForNextTickAsync(cancellationToken)) await TickAsync(planner, time.GetElapsedTime(start), []);
         }
         catch (OperationCanceledException)
         {
-            // The daemon is stopping. Its deliveries are cancelled too, and the other members repeat them.
+            // The daemon is stopping. Its deliveries are cancelled too, and the other members or the next daemon repeat them.
             Task deliveries = Task.WhenAll(_deliveries.Select(static each => each.Result));
             await deliveries.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
+
+        var unplanned = from receiver in Receivers from alert in _observed select new WaitingAlert(receiver.Name, alert);
+        file.Save([.. planner.Waiting, .. unplanned]);
     }
 
-    private async Task TickAsync(AlertPlanner planner, TimeSpan now)
+    private async Task TickAsync(AlertPlanner planner, TimeSpan now, IReadOnlyList<WaitingAlert> saved)
     {
         foreach (var delivery in _deliveries.FindAll(static each => each.Result.IsCompleted))
         {
@@ -95,6 +100,7 @@ internal sealed class AlertDispatcher(
         planner.Tick(new AlertInputs(now, time.GetUtcNow(), receivers, problems.ReadAlertReports())
         {
             Events = events,
+            Saved = saved,
             Problems = problems.Problems,
             IsQuorate = IsQuorate,
         });

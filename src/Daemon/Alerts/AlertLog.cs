@@ -13,6 +13,6 @@ internal static partial class AlertLog
     public static partial void Failed(ILogger logger, string node, string receiver, string reason);
 
     [LoggerMessage(EventId = 6402, Level = LogLevel.Error, Message =
-        "Node {Node}: gave up on {Events} for {Receiver}, which no member has delivered. Run mbr history to see what has happened.")]
+        "Node {Node}: gave up on {Events} for {Receiver}, whose delivery no member has reported. Run mbr history to see the events.")]
     public static partial void Dropped(ILogger logger, string node, string events, string receiver);
 }

@@ -37,6 +37,9 @@ internal sealed class AlertOutbox(AlertSender self, AlertReceiver receiver)
     /// <summary>Why this node's last delivery failed. Null once the receiver has accepted anything since, from any member.</summary>
     public string? Error { get; private set; }
 
+    /// <summary>The events whose delivery no member has reported, including those in flight.</summary>
+    public IEnumerable<AlertEvent> Waiting => _pending.Select(static each => each.Event);
+
     /// <summary>Replaces the receiver's settings. The waiting events go to the new destination.</summary>
     public void Configure(AlertReceiver changed)
     {
@@ -46,9 +49,17 @@ internal sealed class AlertOutbox(AlertSender self, AlertReceiver receiver)
     }
 
     /// <param name="senders">The present members that have this receiver, in the order of their turns.</param>
-    public void Add(TimeSpan now, AlertEvent alert, IReadOnlyList<AlertSender> senders)
+    public void Add(TimeSpan now, AlertEvent alert, IReadOnlyList<AlertSender>? senders)
     {
         if (Receiver.Events.Contains(alert.Kind)) _pending.Add(new Pending(alert, alert.GetReceipt(Receiver.Name), now, senders));
+    }
+
+    /// <summary>Takes up an event that the previous daemon has saved. It first waits for the receipts of the other members.</summary>
+    /// <param name="age">The time since the event, which counts toward <see cref="AlertReceiver.RetryFor"/>.</param>
+    public void Resume(TimeSpan now, AlertEvent alert, TimeSpan age)
+    {
+        Add(age > TimeSpan.Zero ? now - age : now, alert, senders: null);
+        _notBefore = now + Pause;
     }
 
     /// <summary>Removes the events that other members have delivered.</summary>
@@ -100,12 +111,12 @@ internal sealed class AlertOutbox(AlertSender self, AlertReceiver receiver)
 
     private bool IsOwnTurn(Pending pending, TimeSpan now, IReadOnlySet<AlertSender> present)
     {
-        var senders = pending.Senders.Where(present.Contains).ToList();
+        var senders = pending.Senders?.Where(present.Contains).ToList() ?? AlertSender.Order(present);
         return senders[(int)((now - pending.Since) / Turn) % senders.Count] == self;
     }
 
     private static bool IsAboutDelivery(AlertEvent alert) => alert.Problem == ProblemKind.AlertFailing.FormatId(alert.About);
 
-    /// <param name="Senders">The members at the time of the event. This node is always among them.</param>
-    private sealed record Pending(AlertEvent Event, ulong Receipt, TimeSpan Since, IReadOnlyList<AlertSender> Senders);
+    /// <param name="Senders">The members at the time of the event, always with this node. Null for all present members.</param>
+    private sealed record Pending(AlertEvent Event, ulong Receipt, TimeSpan Since, IReadOnlyList<AlertSender>? Senders);
 }

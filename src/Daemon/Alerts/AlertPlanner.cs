@@ -6,7 +6,7 @@ namespace Membership.Daemon.Alerts;
 
 /// <summary>Everything that <see cref="AlertPlanner"/> learns in one tick.</summary>
 /// <param name="Now">The monotonic time.</param>
-/// <param name="Clock">The wall clock, which only dates and names the episodes of problems.</param>
+/// <param name="Clock">The wall clock, which only dates the episodes of problems and the saved events.</param>
 /// <param name="Receivers">The receivers in this node's file.</param>
 /// <param name="Reports">The latest report of each other member that has receivers.</param>
 internal sealed record AlertInputs(
@@ -14,6 +14,9 @@ internal sealed record AlertInputs(
 {
     /// <summary>The events that this node has observed since the last tick.</summary>
     public IReadOnlyList<AlertEvent> Events { get; init; } = [];
+
+    /// <summary>In the first tick, the events that the previous daemon has saved.</summary>
+    public IReadOnlyList<WaitingAlert> Saved { get; init; } = [];
 
     public IReadOnlyList<Problem> Problems { get; init; } = [];
 
@@ -58,9 +61,15 @@ internal sealed class AlertPlanner(AlertSender self, IAlertEffects effects)
     public IReadOnlyDictionary<string, NodeId> FirstSenders =>
         _outboxes.Keys.ToDictionary(static name => name, name => ListSenders(name)[0].Node);
 
+    /// <summary>The events to save for the next daemon.</summary>
+    public IEnumerable<WaitingAlert> Waiting =>
+        from outbox in _outboxes from alert in outbox.Value.Waiting select new WaitingAlert(outbox.Key, alert);
+
     public void Tick(AlertInputs inputs)
     {
         Configure(inputs.Receivers);
+        foreach (var (receiver, alert) in inputs.Saved)
+            _outboxes.GetValueOrDefault(receiver)?.Resume(inputs.Now, alert, inputs.Clock - alert.At);
         if (_outboxes.Count > 0)
         {
             List<AlertEvent> events = [.. inputs.Events];

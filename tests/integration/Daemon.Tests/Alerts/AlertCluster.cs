@@ -42,6 +42,17 @@ internal sealed class AlertCluster
 
     public void Stop(int node) => _members.Remove(node);
 
+    /// <summary>Stops a node cleanly, and starts it again after the given time.</summary>
+    public void Restart(int node, int seconds = 1)
+    {
+        List<WaitingAlert> saved = [.. _members[node].Planner.Waiting];
+        Stop(node);
+        Run(seconds);
+        Start(node);
+        _members[node].Saved.AddRange(saved);
+        Run(seconds: 2);
+    }
+
     /// <summary>Moves the given nodes to one side of a partition. All nodes begin on side 0.</summary>
     public void MoveToSide(int side, params int[] nodes)
     {
@@ -53,7 +64,7 @@ internal sealed class AlertCluster
     public void Observe(string text, params int[] nodes)
     {
         foreach (var node in nodes.Length > 0 ? nodes : [.. _members.Keys])
-            _members[node].Observed.Add(new AlertEvent(AlertKinds.NodeLost, text, DateTimeOffset.UnixEpoch, "n9", text));
+            _members[node].Observed.Add(new AlertEvent(AlertKinds.NodeLost, text, _members[node].Clock, "n9", text));
     }
 
     public void Run(int seconds)
@@ -82,6 +93,11 @@ internal sealed class AlertCluster
 
         public List<AlertEvent> Observed { get; } = [];
 
+        public List<WaitingAlert> Saved { get; } = [];
+
+        /// <summary>Each node's wall clock is different.</summary>
+        public DateTimeOffset Clock => DateTimeOffset.UnixEpoch.AddHours(_node).AddSeconds(_cluster._second);
+
         public int DroppedCount { get; private set; }
 
         public int Side { get; set; }
@@ -103,14 +119,15 @@ internal sealed class AlertCluster
                 if (other.Reported is { } report) reports[other.Id] = report;
             }
 
-            // Each node's wall clock is different.
-            Planner.Tick(new AlertInputs(now, DateTimeOffset.UnixEpoch.AddHours(_node) + now, Receivers, reports)
+            Planner.Tick(new AlertInputs(now, Clock, Receivers, reports)
             {
                 Events = [.. Observed],
+                Saved = [.. Saved],
                 Problems = _cluster.Problems,
                 IsQuorate = _cluster.IsQuorate,
             });
             Observed.Clear();
+            Saved.Clear();
         }
 
         public void Send(AlertReceiver receiver, IReadOnlyList<AlertEvent> events)
