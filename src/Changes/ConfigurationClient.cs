@@ -26,31 +26,30 @@ public class ConfigurationClient(MembershipClient daemon, TimeSpan timeout, Time
     /// <summary>The same connection, for the calls that wait for all members.</summary>
     private MembershipClient Patient => field ??= daemon.WithExtraTime(ApplyTime);
 
-    /// <summary>Throws if this node's file has a pending edit.</summary>
-    public static void ThrowIfEdited(ManagedConfiguration state)
+    /// <summary>Throws if this node's file or one of its secrets has a pending edit, which a change would replace or distribute.</summary>
+    /// <param name="state">A state that was read with its files.</param>
+    /// <param name="isIntended">Returns true for the path of an edit that is part of the change. By default, none is.</param>
+    public static void ThrowIfEdited(ManagedConfiguration state, Func<string, bool>? isIntended = null)
     {
-        if (state.Edited) throw CreatePendingEditError(state, state.File);
-    }
-
-    /// <summary>Throws if a change would distribute an edited secret that the operator has not named.</summary>
-    /// <param name="settings">The settings that the operator has typed.</param>
-    public static void ThrowIfSecretEdited(ManagedConfiguration state, params IEnumerable<string> settings)
-    {
-        foreach (var path in state.EditedSecrets)
-        {
-            if (!settings.Any(each => each.Contains(Path.GetFileName(path), StringComparison.Ordinal)))
-                throw CreatePendingEditError(state, path);
-        }
+        var edited = state.Edited ? state.EditedSecrets.Prepend(state.File) : state.EditedSecrets;
+        if (edited.FirstOrDefault(path => isIntended?.Invoke(path) != true) is not { } file) return;
+        throw new ChangeException(
+            ChangeError.PendingEdit,
+            state.InstalledVersion == 0 ? "restore the file" : $"run mbr config rollback {state.InstalledVersion} --overwrite", file);
     }
 
     /// <summary>Returns the versions and the progress of each node. Also works on an unmanaged node.</summary>
     public Task<ManagedConfiguration> GetStateAsync(CancellationToken cancellationToken) => GetStateAsync(new(), cancellationToken);
 
+    /// <summary>Returns the state with the installed file and the edited secrets, for which the daemon reads every secret.</summary>
+    public Task<ManagedConfiguration> GetStateWithFilesAsync(CancellationToken cancellationToken) =>
+        GetStateAsync(new() { IncludeFile = true }, cancellationToken);
+
     /// <summary>Returns the state of a managed node with its file, after giving an installation in progress time to finish.</summary>
     public async Task<ManagedConfiguration> GetInstalledStateAsync(CancellationToken cancellationToken)
     {
         var state = await PollAsync(
-            token => GetStateAsync(new() { IncludeFile = true }, token),
+            GetStateWithFilesAsync,
             static each => !each.Managed || each.InstalledVersion >= (each.Desired?.Version ?? 0), timeout, cancellationToken);
         return state.Managed ? state : throw new ChangeException(ChangeError.NotManaged, "this node is not managed");
     }
@@ -63,8 +62,9 @@ public class ConfigurationClient(MembershipClient daemon, TimeSpan timeout, Time
     {
         // The version is read first: if another one is installed before a file is read from disk, the apply fails as a conflict.
         var state = await GetInstalledStateAsync(cancellationToken);
-        ThrowIfEdited(state);
-        if (settings is not null) ThrowIfSecretEdited(state, settings);
+        ThrowIfEdited(
+            state,
+            path => path != state.File && settings?.Any(each => each.Contains(Path.GetFileName(path), StringComparison.Ordinal)) != false);
         try
         {
             var content = state.FileContent.IsEmpty ? await File.ReadAllBytesAsync(state.File, cancellationToken) : [.. state.FileContent];
@@ -216,8 +216,4 @@ public class ConfigurationClient(MembershipClient daemon, TimeSpan timeout, Time
 
     private Task<ManagedConfiguration> GetStateAsync(GetManagedConfigurationRequest request, CancellationToken cancellationToken) =>
         CallAsync(daemon, "reading the configuration", call => Service.GetManagedConfigurationAsync(request, call), cancellationToken);
-
-    private static ChangeException CreatePendingEditError(ManagedConfiguration state, string file) => new(
-        ChangeError.PendingEdit,
-        state.InstalledVersion == 0 ? "restore the file" : $"run mbr config rollback {state.InstalledVersion} --overwrite", file);
 }

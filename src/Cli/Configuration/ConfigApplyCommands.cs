@@ -45,7 +45,8 @@ internal static class ConfigApplyCommands
             var state = await client.GetInstalledStateAsync(cancellationToken);
             var path = parse.GetValue(file) ?? state.File;
             var content = ByteString.CopyFrom(AtomicallyEditedFile.ReadContent(path));
-            if (!options.MayOverwrite && !DurableFile.HasContent(state.File, content.Span)) ConfigurationClient.ThrowIfEdited(state);
+            if (!options.MayOverwrite)
+                ConfigurationClient.ThrowIfEdited(state, edited => edited != state.File || DurableFile.HasContent(edited, content.Span));
             var change = new ConfigurationChange(content, parse.GetValue(baseVersion) ?? state.InstalledVersion);
             await new ApplyWorkflow(client, options, change).RunAsync(cancellationToken);
         });

@@ -72,8 +72,8 @@ internal static class ConfigRollbackCommand
 
         var version = Choose(number, state, state.Desired?.Version ?? 0);
         var earlier = await client.ReadBundleAsync(version, includeSecrets: false, cancellationToken);
-        if (!options.MayOverwrite && !DurableFile.HasContent(state.File, earlier.File.Span)) ConfigurationClient.ThrowIfEdited(state);
-        if (!options.MayOverwrite) ConfigurationClient.ThrowIfSecretEdited(state);
+        if (!options.MayOverwrite)
+            ConfigurationClient.ThrowIfEdited(state, path => path == state.File && DurableFile.HasContent(path, earlier.File.Span));
         var change = new ConfigurationChange(earlier.File, state.InstalledVersion);
         // This node's edited secrets are discarded like its edited file.
         if (options.MayOverwrite && await client.FindBundleAsync(state.InstalledVersion, cancellationToken) is { } installed)

@@ -87,11 +87,11 @@ internal sealed class ClusterEditor(CommandContext context, ManagedConfiguration
         var text = DurableFile.ReadText(state.File);
         var status = await context.ReadStatusAsync(client.Daemon, cancellationToken);
         if (quorum.Synchronizing || quorum.View is null || quorum.View.Id != status.View?.Id || status.RingState != "operational"
-            || (state.Desired is not null && state.Desired.Version != state.InstalledVersion)
-            || !state.Equals(await ReadStateAsync(cancellationToken)))
+            || (state.Desired is not null && state.Desired.Version != state.InstalledVersion))
             return null;
-        ConfigurationClient.ThrowIfEdited(state);
-        ConfigurationClient.ThrowIfSecretEdited(state);
+        var edits = await client.GetStateWithFilesAsync(cancellationToken);
+        if (!state.Equals(await ReadStateAsync(cancellationToken))) return null;
+        ConfigurationClient.ThrowIfEdited(edits);
         return state.Active || state.Desired is null || !status.Quorate ? new(state, status, new ClusterFile(state.File, text)) : null;
     }
 }

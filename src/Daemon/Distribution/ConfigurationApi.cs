@@ -105,7 +105,7 @@ internal sealed class ConfigurationApi(
             HighestNodeId = (await review.FindHighestNodeIdAsync(cancellationToken)).Value,
             StateDirectory = Path.GetFullPath(node.StateDirectory),
             Edited = edits.IsFileEdited(),
-            EditedSecrets = { edits.ListEditedSecrets() },
+            EditedSecrets = { includesFile ? edits.ListEditedSecrets() : [] },
             Stored = { stored.Where(static each => each.Version.Version > 0).Select(each => ToProto(each.Version, stored)) },
             Active = isActive,
             Nodes =
