@@ -294,7 +294,7 @@ public sealed record TimingConfiguration(string Profile, TimeSpan TokenTimeout, 
     public TimeSpan JoinInterval => TokenTimeout / 5 < MaxJoinInterval ? TokenTimeout / 5 : MaxJoinInterval;
 
     /// <summary>The interval between heartbeats to ring neighbours.</summary>
-    public TimeSpan HeartbeatInterval => LinkDownTimeout / 4;
+    public TimeSpan HeartbeatInterval => LinkOptions.GetHeartbeatInterval(LinkDownTimeout);
 
     /// <summary>The interval at which a held or lost token is sent again.</summary>
     public TimeSpan TokenRetransmitInterval => LinkDownTimeout / 3;

@@ -12,7 +12,8 @@ public sealed partial class LinkLayer
     private void ProbePathMtuIfDue(Instant now, Peer peer, PeerLink link, ILinkEffects effects)
     {
         if (link.State != LinkState.Up) return;
-        var replyTimeout = _pacing.Stretch(_heartbeatInterval > MtuProbeTimeoutMin ? _heartbeatInterval : MtuProbeTimeoutMin, rounds: 2);
+        var roundTripMax = _options.LinkDownTimeout / 4;
+        var replyTimeout = _pacing.Stretch(roundTripMax > MtuProbeTimeoutMin ? roundTripMax : MtuProbeTimeoutMin, rounds: 2);
         if (link.Rtt is { } rtt && rtt * 2 > replyTimeout) replyTimeout = rtt * 2;
         var size = link.MtuSearch.TakeDueProbeSize(now, link.LastReceivedAt ?? now, replyTimeout, out var hasShrunk);
         if (hasShrunk) RecomputeRoutes(effects);

@@ -172,7 +172,7 @@ public sealed partial class LinkLayer : IDisposable
         ScheduleTick(now);
     }
 
-    /// <summary>Sets the ring neighbours. They get a heartbeat every link_down/4; other peers get one every 2 s.</summary>
+    /// <summary>Sets the ring neighbours. They get a heartbeat at least every link_down/4; other peers get one every 2 s.</summary>
     public void SetNeighbours(Instant now, NodeSet neighbours, ILinkEffects effects)
     {
         var changed = (neighbours - _neighbours) | (_neighbours - neighbours);
@@ -269,7 +269,7 @@ public sealed partial class LinkLayer : IDisposable
     private void ComputeIntervals()
     {
         _pacing = BroadcastPacing.For(_options.Nodes, _options.LinkDownTimeout);
-        _heartbeatInterval = _options.LinkDownTimeout / 4;
+        _heartbeatInterval = LinkOptions.GetHeartbeatInterval(_options.LinkDownTimeout);
         // Detect a reduced MTU before the ring evicts a node that fails to receive.
         _mtuVerifyInterval = _options.LinkDownTimeout * 2 < MtuVerifyIntervalMax ? _options.LinkDownTimeout * 2 : MtuVerifyIntervalMax;
         _updateInterval = TimeSpan.FromTicks(Math.Min((_heartbeatInterval / 4).Ticks, UpdateHeartbeatDelayMax.Ticks));

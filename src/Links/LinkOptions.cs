@@ -101,4 +101,12 @@ public sealed record LinkOptions
 
     /// <summary>The highest wire version that this build supports.</summary>
     internal byte WireVersionMax { get; init; } = WireHeader.FirstVersionWithNodeIds;
+
+    /// <summary>Returns the heartbeat interval for a ring neighbour: 150 ms, limited to between 1/12 and 1/4 of link_down.</summary>
+    /// <remarks>
+    /// Silence counts from the last datagram, so an outage may be this much shorter than link_down and still exclude a node. The two sides
+    /// of a partition also notice it up to this far apart. corosync's idle token leaves the same twelfth of its timeouts.
+    /// </remarks>
+    public static TimeSpan GetHeartbeatInterval(TimeSpan linkDown) =>
+        TimeSpan.FromTicks(Math.Clamp(150 * TimeSpan.TicksPerMillisecond, linkDown.Ticks / 12, linkDown.Ticks / 4));
 }

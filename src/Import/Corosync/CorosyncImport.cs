@@ -86,7 +86,8 @@ internal sealed partial class CorosyncImport
 
     /// <summary>
     /// Returns the silence in milliseconds after which corosync drops a member: the token timeout, with token_coefficient for each node
-    /// beyond two, and then the consensus timeout. Its clients get no grace, so <c>link_down</c> must be that long.
+    /// beyond two, and then the consensus timeout. Its clients get no grace, so <c>link_down</c> must be that long. Both systems
+    /// count from the last datagram, which is up to a twelfth of that time before the failure.
     /// </summary>
     private long ReadTolerance(int nodes)
     {
@@ -106,8 +107,8 @@ internal sealed partial class CorosyncImport
         else
             ReportInformation(
                 line,
-                $"timing: a silent node stays a member for {tolerance}ms, as before: {before}. Without Pacemaker and dlm, timing: lan "
-                + "fails over in 1.1 s and fences only after 8 s");
+                $"timing: a silent node stays a member for up to {tolerance}ms, as before: {before}. Without Pacemaker and dlm, "
+                + "timing: lan fails over in 1.1 s and fences only after 8 s");
         return tolerance;
     }
 

@@ -235,6 +235,25 @@ public sealed class FailureDetectionTests
     }
 
     [Theory]
+    [InlineData(2200)]
+    [InlineData(8030)]   // the import of corosync's defaults
+    public void Outage_excludes_a_neighbour_in_the_last_twelfth_of_a_long_link_down(int linkDownMs)
+    {
+        var linkDown = TimeSpan.FromMilliseconds(linkDownMs);
+        for (var phase = 0; phase < 10; phase++)
+        {
+            using var cluster = CreateRingCluster(3, linkDownMs);
+            cluster.RunFor(linkDown * phase / 40);
+            cluster.ShouldDrop = packet => packet.From == Two || packet.To == Two;
+            var cut = cluster.Now;
+
+            Assert.True(cluster.RunUntil(() => LastPeerState(cluster[1], Two) == (PeerState.Dead, PeerChangeReason.Silent), linkDown * 2));
+
+            Assert.InRange(cluster.Now - cut, linkDown * 11 / 12, linkDown + TimeSpan.FromMilliseconds(30));
+        }
+    }
+
+    [Theory]
     [InlineData(600)]
     [InlineData(18_000)]   // corresponds to deadtime 30 in Linux-HA Heartbeat; both nodes of a pair may be active until they reconnect
     public void Healed_partition_is_detected_within_300_ms(int linkDownMs)
