@@ -16,6 +16,9 @@ namespace Membership.Corosync;
 /// <summary>Runs the bridge until it receives a stop signal or loses the daemon.</summary>
 internal static class BridgeProcess
 {
+    /// <summary>The same as the daemon's ring thread. A sender spins inside libqb while the event loop waits for a processor.</summary>
+    private const int LoopNiceValue = -5;
+
     /// <param name="isIndependent">The daemon runs the bridge as a resource, and so must not end with it.</param>
     /// <exception cref="BridgeException">The bridge cannot start, or has lost the daemon.</exception>
     public static void Run(string socketPath, bool isIndependent)
@@ -39,6 +42,7 @@ internal static class BridgeProcess
         using var daemon = new DaemonServices(socketPath);
         var loop = new EventLoop();
         using var server = new IpcServer(loop);
+        if (Libc.GetNice() > LoopNiceValue) Libc.TrySetNice(LoopNiceValue);
         loop.Run(() => Task.WhenAny(signalled, ServeAsync(loop, server, daemon, tie)).Unwrap());
     }
 
@@ -52,7 +56,8 @@ internal static class BridgeProcess
             if (tie is { IsTied: false })
                 BridgeLog.Write("the running membershipd is too old to stop with the bridge, so this node stays a member. Restart it.");
             var gate = new ViewGate(tie is null ? null : new FirstQuorumWait(settings));
-            var cluster = new ClusterMonitor(daemon, settings, gate, loop, TimeProvider.System);
+            var sbd = new SbdWait(SbdWait.ReadInstalledSettings, TimeProvider.System);
+            var cluster = new ClusterMonitor(daemon, settings, gate, sbd, loop, TimeProvider.System);
             var watching = Task.WhenAny(cluster.WatchQuorumAsync(), cluster.WatchSettingsAsync(), stop.AnswerQuestionsAsync()).Unwrap();
             if (await Task.WhenAny(watching, cluster.WaitForRevisionAsync(1)) != watching)
             {

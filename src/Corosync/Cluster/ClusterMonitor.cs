@@ -5,7 +5,8 @@ using Membership.V1;
 namespace Membership.Corosync.Cluster;
 
 /// <summary>Follows the daemon's quorum state and settings. Its loops throw <see cref="RpcException"/> if the daemon is lost.</summary>
-internal sealed class ClusterMonitor(DaemonServices daemon, GetSettingsResponse settings, ViewGate gate, EventLoop loop, TimeProvider time)
+internal sealed class ClusterMonitor(
+    DaemonServices daemon, GetSettingsResponse settings, ViewGate gate, SbdWait sbd, EventLoop loop, TimeProvider time)
 {
     private static readonly TimeSpan SettingsInterval = TimeSpan.FromSeconds(1);
 
@@ -22,6 +23,8 @@ internal sealed class ClusterMonitor(DaemonServices daemon, GetSettingsResponse 
     public event Action? SettingsChanged;
 
     public DaemonServices Daemon => daemon;
+
+    public SbdWait Sbd => sbd;
 
     public GetSettingsResponse Settings { get; private set; } = settings;
 
@@ -89,23 +92,21 @@ internal sealed class ClusterMonitor(DaemonServices daemon, GetSettingsResponse 
 
     private void Observe(Quorum record)
     {
-        if (gate.Observe(record) is { } delay) loop.Supervise(ReportAsync(record, delay));
+        if (record.View is { } view) sbd.Observe(view);
+        if (gate.Observe(record)) loop.Supervise(ReportAsync(record));
     }
 
-    /// <summary>The bridge of a daemon that has left cleanly has ended, so its lease no longer matters to corosync's clients.</summary>
-    private async Task<bool> MayOthersLookQuorateAsync()
+    /// <summary>A clean stop must not delay the groups, or sbd would reset nodes whose Pacemaker cannot elect a controller.</summary>
+    private async Task<bool> MustWaitForSbdAsync()
     {
-        if (gate.ListNodesThatMayLookQuorate() is not { } others) return true;
-        if (others.Count == 0) return false;
+        if (sbd.ListAwaited(TimeSpan.FromMilliseconds(Settings.TokenMs)) is not { Count: > 0 } lost) return false;
         var status = await daemon.Status.GetStatusAsync(new GetStatusRequest());
-        return others.Except(status.Nodes.Where(static node => node.Absence == "left").Select(static node => node.Node)).Any();
+        return lost.Except(status.Nodes.Where(static node => node.Absence == "left").Select(static node => node.Node)).Any();
     }
 
-    private async Task ReportAsync(Quorum record, TimeSpan delay)
+    private async Task ReportAsync(Quorum record)
     {
-        var start = time.GetTimestamp();
-        while (time.GetElapsedTime(start) < delay && gate.IsLatest(record) && await MayOthersLookQuorateAsync())
-            await Task.Delay(DeparturePollInterval, time);
+        while (record.Quorate && gate.IsLatest(record) && await MustWaitForSbdAsync()) await Task.Delay(DeparturePollInterval, time);
         var previous = View;
         if (!gate.TryReport(record)) return;
         if (View.DiffersFrom(previous))

@@ -34,6 +34,7 @@ internal sealed class CpgHandler : IIpcHandler
         _queries = new CpgQueries(connection, cluster.Daemon);
         _buffers = new ZeroCopyBuffers(connection.UserId);
         connection.Backlog.ReleasedRing = cluster.View.Ring.Sequence;
+        cluster.Sbd.OnClient(connection.ClientName);
         cluster.ViewChanged += OnViewChanged;
     }
 

@@ -10,12 +10,11 @@ public class ViewGateTests
     public ViewGateTests() => Report(CreateRecord(4, [1, 2, 3], joined: [2, 3]));
 
     [Fact]
-    public void Quorate_view_waits_for_the_leases_of_lost_nodes_while_the_previous_view_stays_quorate()
+    public void Previous_view_stays_quorate_until_the_next_is_reported()
     {
         var record = CreateRecord(8, [1, 2]);
-        record.EarlierLeasesEndInMs = 700;
 
-        Assert.Equal(TimeSpan.FromMilliseconds(700), _gate.Observe(record));
+        Assert.True(_gate.Observe(record));
         Assert.Equal((4UL, true), (_gate.Reported.Ring.Sequence, _gate.Reported.Quorum.Quorate));
         Assert.True(_gate.TryReport(record));
         Assert.Equal([3U], _gate.Reported.Left);
@@ -43,7 +42,7 @@ public class ViewGateTests
         var record = CreateRecord(8, [1, 2, 3, 4], joined: [4]);
         record.Synchronizing = true;
 
-        Assert.Null(_gate.Observe(record));
+        Assert.False(_gate.Observe(record));
     }
 
     [Fact]
@@ -116,55 +115,9 @@ public class ViewGateTests
         Assert.True(gate.Reported.Quorum.Quorate);
     }
 
-    [Fact]
-    public void Only_nodes_that_were_seen_may_look_quorate_if_all_members_stayed_together()
-    {
-        _gate.Observe(CreateRecordOfFive(8, [1, 2, 3, 4], joined: [4]));
-        _gate.Observe(CreateRecordOfFive(12, [1, 2]));
-
-        Assert.Equal([3U, 4U], _gate.ListNodesThatMayLookQuorate()!.Order());
-    }
-
-    [Fact]
-    public void Nobody_else_looks_quorate_at_the_start_of_all_nodes()
-    {
-        var gate = new ViewGate();
-
-        gate.Observe(CreateRecordOfFive(4, [1, 2, 3, 4, 5], joined: [1, 2, 3, 4, 5]));
-
-        Assert.Empty(gate.ListNodesThatMayLookQuorate()!);
-    }
-
-    [Fact]
-    public void Removed_node_may_look_quorate_until_a_quorate_view_without_it_is_reported()
-    {
-        var record = CreateRecordOfPair(8, [1, 2]);
-
-        _gate.Observe(record);
-        Assert.Equal([3U], _gate.ListNodesThatMayLookQuorate());
-
-        _gate.TryReport(record);
-        Assert.Empty(_gate.ListNodesThatMayLookQuorate()!);
-    }
-
-    [Theory]
-    [InlineData("a member has been away")]
-    [InlineData("quorum was lost")]
-    [InlineData("there is a witness")]
-    public void Any_absent_node_may_look_quorate_if(string history)
-    {
-        if (history == "quorum was lost") Report(new Quorum(CreateRecordOfFive(8, [1, 2, 3])) { Quorate = false });
-        var record = CreateRecordOfFive(12, [1, 2, 3], joined: history == "a member has been away" ? [3] : []);
-        if (history == "there is a witness") record.Witness = new WitnessState();
-
-        _gate.Observe(record);
-
-        Assert.Null(_gate.ListNodesThatMayLookQuorate());
-    }
-
     private void Report(Quorum record, ViewGate? gate = null)
     {
-        Assert.Equal(TimeSpan.Zero, (gate ?? _gate).Observe(record));
+        Assert.True((gate ?? _gate).Observe(record));
         Assert.True((gate ?? _gate).TryReport(record));
     }
 
@@ -177,8 +130,8 @@ public class ViewGateTests
     private static Quorum CreateRecordOfPair(ulong ring, uint[] members) =>
         new(CreateRecord(ring, members)) { Quorate = true, VotesExpected = 2, Members = { ListVoters(2) } };
 
-    private static Quorum CreateRecordOfFive(ulong ring, uint[] members, uint[]? joined = null) =>
-        new(CreateRecord(ring, members, joined)) { VotesExpected = 5, Members = { ListVoters(5) } };
+    private static Quorum CreateRecordOfFive(ulong ring, uint[] members) =>
+        new(CreateRecord(ring, members)) { VotesExpected = 5, Members = { ListVoters(5) } };
 
     private static IEnumerable<QuorumMember> ListVoters(int count) =>
         Enumerable.Range(1, count).Select(static node => new QuorumMember { Node = (uint)node, Votes = 1 });
