@@ -12,21 +12,30 @@ internal interface IIpcHandler : IDisposable
 }
 
 /// <summary>A connection of one of corosync's client libraries. Output to a closed connection is discarded.</summary>
-internal sealed class IpcConnection
+internal sealed class IpcConnection : IDisposable
 {
     private const int TimedOut = 110;
 
     /// <summary>libqb does not report free space in a client's buffer, so a backlog is retried, with a delay up to this one.</summary>
     private const int RetryDelayMaxMs = 50;
 
+    /// <summary>A client that gets this many events in one iteration of the event loop is given an <see cref="EventRing"/>.</summary>
+    private const int BurstEvents = 32;
+
     private readonly nint _handle;
+    private readonly int _socket;
     private readonly string _service;
     private readonly EventLoop _loop;
+    private readonly int _eventBytesMax;
     private int _retryDelayMs = 1;
+    private int _eventsSinceFlush;
+    private bool _mayOpenRing;
+    private EventRing? _ring;
 
-    public IpcConnection(nint handle, string service, uint userId, EventLoop loop)
+    public IpcConnection(nint handle, int socket, string service, (uint User, uint Group) owner, EventLoop loop)
     {
-        (_handle, _service, UserId, _loop) = (handle, service, userId, loop);
+        (_handle, _socket, _service, UserId, _loop) = (handle, socket, service, owner.User, loop);
+        (_eventBytesMax, _mayOpenRing) = (Libqb.GetBufferSize(handle), owner is (0, 0));
         ClientName = DescribeClient(handle);
         Backlog = new EventBacklog(TrySendEvent);
     }
@@ -40,6 +49,8 @@ internal sealed class IpcConnection
 
     public bool IsClosed { get; private set; }
 
+    public bool WantsToWrite => _ring is { WantsToWrite: true };
+
     public static string DescribeClient(nint handle)
     {
         var pid = Libqb.GetClientPid(handle);
@@ -52,6 +63,7 @@ internal sealed class IpcConnection
     public void Respond(IpcMessage response)
     {
         var bytes = response.Finish();
+        if (!IsClosed) _ring?.Announce();   // A response must not overtake an event.
         if (!IsClosed && Libqb.SendResponse(_handle, bytes, bytes.Length) is < 0 and var error)
             Disconnect($"a response could not be sent: {Libc.Describe((int)-error)}");
     }
@@ -66,9 +78,11 @@ internal sealed class IpcConnection
 
     public void FlushEvents()
     {
-        if (IsClosed || !Backlog.WaitsForClient) return;
-        _retryDelayMs = Backlog.Flush() ? 1 : Math.Min(_retryDelayMs + 1, RetryDelayMaxMs);
+        if (IsClosed) return;
+        if (Backlog.WaitsForClient) _retryDelayMs = Backlog.Flush() ? 1 : Math.Min(_retryDelayMs + 1, RetryDelayMaxMs);
         if (Backlog.WaitsForClient) _loop.WakeWithin(_retryDelayMs);
+        _ring?.Announce();
+        _eventsSinceFlush = 0;
     }
 
     /// <summary>Logs the cause and closes the connection. The client's calls then fail with CS_ERR_LIBRARY.</summary>
@@ -83,6 +97,13 @@ internal sealed class IpcConnection
     {
         IsClosed = true;
         _loop.WakeWithin(0);
+    }
+
+    public void Dispose()
+    {
+        Close();
+        _ring?.Dispose();
+        (_ring, _mayOpenRing) = (null, false);
     }
 
     private async Task RespondAsync(int id, Task<IpcMessage> response)
@@ -107,7 +128,11 @@ internal sealed class IpcConnection
 
     private bool TrySendEvent(ReadOnlySpan<byte> message)
     {
-        var result = Libqb.SendEvent(_handle, message, message.Length);
+        if (_mayOpenRing && ++_eventsSinceFlush > BurstEvents)
+            (_ring, _mayOpenRing) = (EventRing.TryOpen(_handle, _socket, _service), false);
+        var result = _ring is not null && message.Length <= _eventBytesMax
+            ? _ring.Write(message)
+            : Libqb.SendEvent(_handle, message, message.Length);
         if (result == -Libc.Emsgsize) Disconnect($"an event of {message.Length} bytes exceeds its buffer");
         else if (result is < 0 and not (-Libc.Eagain or -TimedOut)) Close();   // The client has exited.
         return result >= 0;

@@ -12,7 +12,8 @@ internal sealed unsafe class IpcServer : IDisposable
     private readonly EventLoop _loop;
     private readonly List<Listener> _services = [];
     private readonly Dictionary<nint, (Listener Service, IpcConnection Connection, IIpcHandler Handler)> _clients = [];
-    private uint _acceptedUser;
+    private (uint User, uint Group) _acceptedClient;
+    private int _lastWatched;
 
     public IpcServer(EventLoop loop)
     {
@@ -53,7 +54,7 @@ internal sealed unsafe class IpcServer : IDisposable
     [UnmanagedCallersOnly]
     private static int OnAccept(nint handle, uint user, uint group)
     {
-        Instance._acceptedUser = user;   // libqb calls OnCreated next.
+        Instance._acceptedClient = (user, group);   // libqb next calls OnWatch for the client's socket, and then OnCreated.
         if (Instance.IsAdmitted(user, group)) return 0;
         BridgeLog.Write(
             $"denied access to {IpcConnection.DescribeClient(handle)} with uid {user} and gid {group}. "
@@ -65,7 +66,7 @@ internal sealed unsafe class IpcServer : IDisposable
     private static void OnCreated(nint handle)
     {
         var service = Instance._services[Libqb.GetServiceId(handle)];
-        var connection = new IpcConnection(handle, service.Name, Instance._acceptedUser, Instance._loop);
+        var connection = new IpcConnection(handle, Instance._lastWatched, service.Name, Instance._acceptedClient, Instance._loop);
         Instance._clients[handle] = (service, connection, service.CreateHandler(connection));
     }
 
@@ -95,7 +96,7 @@ internal sealed unsafe class IpcServer : IDisposable
     private static int OnClosed(nint handle)
     {
         if (!Instance._clients.Remove(handle, out var client)) return 0;
-        client.Connection.Close();
+        client.Connection.Dispose();
         client.Handler.Dispose();
         return 0;
     }
@@ -103,10 +104,10 @@ internal sealed unsafe class IpcServer : IDisposable
     [UnmanagedCallersOnly]
     private static int OnWatch(int priority, int descriptor, int events, nint context, nint callback)
     {
-        // libqb leaves the requests of a paused service unread, so polling for them would spin. A connection's context is its handle.
+        Instance._lastWatched = descriptor;
         Instance._loop.Watch(
             descriptor,
-            () => (short)(Instance._clients.GetValueOrDefault(context).Service is { IsPaused: true } ? events & ~Libc.PollIn : events),
+            () => Instance.GetPollEvents(context, events),
             ready =>
             {
                 if (((delegate* unmanaged<int, int, nint, int>)callback)(descriptor, ready, context) < 0)
@@ -120,6 +121,14 @@ internal sealed unsafe class IpcServer : IDisposable
     {
         Instance._loop.Unwatch(descriptor);
         return 0;
+    }
+
+    /// <param name="context">For the socket of a connection, this is its handle.</param>
+    private short GetPollEvents(nint context, int events)
+    {
+        if (!_clients.TryGetValue(context, out var client)) return (short)events;
+        if (client.Service.IsPaused) events &= ~EventLoop.Readable;   // libqb leaves these requests unread, so polling for them would spin.
+        return (short)(client.Connection.WantsToWrite ? events | EventLoop.Writable : events);
     }
 
     private void FlushConnections()

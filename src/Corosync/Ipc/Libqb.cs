@@ -2,7 +2,7 @@ using System.Runtime.InteropServices;
 
 namespace Membership.Corosync.Ipc;
 
-/// <summary>The server interface of libqb (qb/qbipcs.h). Errors are returned as negative errno values.</summary>
+/// <summary>libqb's server (qb/qbipcs.h) and ring buffers (qb/qbrb.h). Errors are returned as negative errno values.</summary>
 internal static unsafe partial class Libqb
 {
     public const string Library = "libqb.so.100";
@@ -15,6 +15,9 @@ internal static unsafe partial class Libqb
 
     /// <summary>Reads no requests. <c>cpg_mcast_joined</c> returns CS_ERR_TRY_AGAIN, and other calls wait.</summary>
     public const int RateOff = 4;
+
+    /// <summary>QB_RB_FLAG_SHARED_PROCESS.</summary>
+    public const uint SharedBetweenProcesses = 8;
 
     [LibraryImport(Library, EntryPoint = "qb_ipcs_create", StringMarshalling = StringMarshalling.Utf8)]
     public static partial nint CreateService(string name, int id, int transport, ServiceCallbacks* callbacks);
@@ -45,6 +48,15 @@ internal static unsafe partial class Libqb
 
     [LibraryImport(Library, EntryPoint = "qb_ipcs_connection_get_buffer_size")]
     public static partial int GetBufferSize(nint connection);
+
+    [LibraryImport(Library, EntryPoint = "qb_rb_open", StringMarshalling = StringMarshalling.Utf8)]
+    public static partial nint OpenRing(string name, nint size, uint flags, nint userBytes);
+
+    [LibraryImport(Library, EntryPoint = "qb_rb_chunk_write")]
+    public static partial nint WriteToRing(nint ring, ReadOnlySpan<byte> message, nint length);
+
+    [LibraryImport(Library, EntryPoint = "qb_rb_close")]
+    public static partial void CloseRing(nint ring);
 
     public static int GetClientPid(nint connection)
     {

@@ -47,6 +47,19 @@ public sealed class BridgeFaultTests(ITestOutputHelper output) : IAsyncLifetime,
     }
 
     [PackagedHostFact("pacemaker", "corosync")]
+    public async Task Burst_arrives_in_order_through_a_second_mapping_that_ends_with_the_client()
+    {
+        const string CountMappings = $"$(grep -c -- -event-cpg-header /proc/$(cat /run/{Server}.pid)/maps)";
+        await _cluster.SpawnAsync("n1", "burst", "client burst shop");
+
+        await _cluster.WaitForLineAsync("n1", "burst", "20000 messages in order");
+        await _cluster.RunAsync("n1", $"test {CountMappings} = 2");
+
+        await _cluster.SignalAsync("n1", "burst", "KILL");
+        await _cluster.WaitAsync("n1", $"test {CountMappings} = 0");
+    }
+
+    [PackagedHostFact("pacemaker", "corosync")]
     public async Task Lost_daemon_breaks_the_connections_and_ends_the_bridge()
     {
         await JoinAsync();

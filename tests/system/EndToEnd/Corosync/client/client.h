@@ -22,7 +22,7 @@ void print_ids(const char *label, const uint32_t *ids, size_t count);
 
 /* The modes. Each takes the second command-line argument. */
 typedef void mode(const char *argument);
-mode call_cpg, call_odd_names, watch_cpg, never_read, flood, churn;
+mode call_cpg, call_odd_names, watch_cpg, never_read, flood, burst, churn;
 mode call_quorum, call_votequorum, change_votes, watch_quorum, watch_votequorum;
 mode call_cmap;
 mode call_cfg, answer_shutdown, request_shutdown, kill_node;

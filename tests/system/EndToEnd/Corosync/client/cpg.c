@@ -2,7 +2,7 @@
 #include <corosync/cpg.h>
 #include <signal.h>
 
-enum { FRAGMENTED_BYTES = 3000000, FLOOD_BYTES = 65536, FLOOD_MESSAGES = 4096 };
+enum { FRAGMENTED_BYTES = 3000000, FLOOD_BYTES = 65536, FLOOD_MESSAGES = 4096, BURST_MESSAGES = 20000 };
 
 static unsigned char payload[FRAGMENTED_BYTES];
 static int events;
@@ -217,6 +217,30 @@ void flood(const char *name)
         MUST(send_bytes(handle, FLOOD_BYTES));
         read_events(handle, 1);
     }
+}
+
+static void expect_next_number(cpg_handle_t handle, const struct cpg_name *group, uint32_t node, uint32_t pid, void *message, size_t length)
+{
+    require("order", length == sizeof events && memcmp(message, &events, length) == 0 ? CS_OK : CS_ERR_MESSAGE_ERROR);
+    events++;
+}
+
+/* Sends more messages than its event buffer holds before it reads any, and then stays connected. */
+void burst(const char *name)
+{
+    cpg_callbacks_t callbacks = { expect_next_number, NULL };
+    struct cpg_name group = name_of(name);
+    cpg_handle_t handle;
+    MUST(cpg_initialize(&handle, &callbacks));
+    MUST(cpg_join(handle, &group));
+    for (int number = 0; number < BURST_MESSAGES; number++) {
+        struct iovec part = { &number, sizeof number };
+        MUST(cpg_mcast_joined(handle, CPG_TYPE_AGREED, &part, 1));
+    }
+    read_events(handle, BURST_MESSAGES);
+    SHOW(cpg_dispatch(handle, CS_DISPATCH_ALL));
+    printf("%d messages in order\n", events);
+    pause();
 }
 
 /* Is inside some call at almost every moment, until it is killed. */

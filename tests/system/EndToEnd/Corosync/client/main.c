@@ -5,7 +5,7 @@ enum { EVENT_TIMEOUT_MS = 20000 };
 
 static const struct { const char *name; mode *run; } modes[] = {
     { "cpg", call_cpg }, { "odd-names", call_odd_names }, { "watch-cpg", watch_cpg },
-    { "never-read", never_read }, { "flood", flood }, { "churn", churn },
+    { "never-read", never_read }, { "flood", flood }, { "burst", burst }, { "churn", churn },
     { "quorum", call_quorum }, { "votequorum", call_votequorum }, { "change-votes", change_votes },
     { "watch-quorum", watch_quorum }, { "watch-votequorum", watch_votequorum },
     { "cmap", call_cmap },
