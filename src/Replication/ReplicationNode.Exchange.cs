@@ -48,10 +48,12 @@ public sealed partial class ReplicationNode
     {
         if (!_isExchanging || _hasReported || _isInTransitionalView) return;
         _hasReported = true;
-        // Not null: set by OnView.
+        var isSoloQuorate = _quorum!.NodesQuorateAlone.Contains(_options.Self);   // not null: set by OnView
+
+        // A confirmation that is complete is not owed again, or a node that returns from a pause would start a second wait (I99).
         var mustConfirmExpiry = _previousView == default
-            ? _quorum!.NodesQuorateAlone.Contains(_options.Self)
-            : _previousView.MustConfirmExpiry;
+            ? isSoloQuorate
+            : _previousView.MustConfirmExpiry && (isSoloQuorate || !_previousView.EarlierLeasesExpired);
         var report = new ReplicationReport(
             _highestEra, Position, _isRestoredFromDisk, _previousView.Ring, _previousView.Count, _previousView.EarlierLeasesExpired,
             mustConfirmExpiry, _lastWitnessGrant, WriteState(), SerializeLocalTableState(), _announcedPosition, _isProvisional,

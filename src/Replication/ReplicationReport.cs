@@ -14,8 +14,8 @@ namespace Membership.Replication;
 /// <param name="PreviousMemberCount">The number of members of the previous primary view.</param>
 /// <param name="EarlierLeasesExpired">True if all earlier leases had expired in the previous primary view.</param>
 /// <param name="MustConfirmExpiry">
-/// True if the member had to confirm lease expiry in the previous primary view. Without such a view, true if it could have been quorate
-/// alone under its previous voting configuration.
+/// True if the member had to confirm lease expiry in the previous primary view, unless that view became clear and the member cannot be
+/// quorate alone. Without such a view, true if it could have been quorate alone under its previous voting configuration.
 /// </param>
 /// <param name="WitnessGrant">The witness grant number of the member's last primary view, or 0 if none is known.</param>
 /// <param name="State">The serialized tables and the last applied operation of each node.</param>
