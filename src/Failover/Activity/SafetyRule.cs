@@ -1,4 +1,5 @@
 using Membership.Links;
+using Membership.Quorum;
 using Membership.ResourceTypes;
 
 namespace Membership.Failover.Activity;
@@ -51,7 +52,7 @@ internal static class SafetyRule
         }
 
         if (FindRival(table, instance, node, holder: null, static (_, _) => false) is { } refusal) return refusal;
-        if (!HaveLeasesExpired(table.Nodes, instance)) return new Refusal(RefusalKind.LeasesNotExpired);
+        if (!HaveLeasesExpired(table, instance)) return new Refusal(RefusalKind.LeasesNotExpired);
         return IsReady(table.Nodes, node) ? null : new Refusal(RefusalKind.NodeNotReady, node);
     }
 
@@ -77,7 +78,7 @@ internal static class SafetyRule
         if (FindRival(table, instance, node, holder, willEnd) is { } refusal) return refusal;
 
         // An instance with a grant gives it back in this view, and then needs no lease to expire.
-        return instance.ActiveGrant is not null || HaveLeasesExpired(table.Nodes, instance)
+        return instance.ActiveGrant is not null || HaveLeasesExpired(table, instance)
             ? null
             : new Refusal(RefusalKind.LeasesNotExpired);
 
@@ -108,8 +109,9 @@ internal static class SafetyRule
     /// Returns true if no node outside the view can be running the instance under a lease. Evidence from earlier views does not shorten
     /// this wait, because a restarted node may have forgotten a grant whose lease is still running.
     /// </summary>
-    public static bool HaveLeasesExpired(NodeEvidence nodes, InstanceActivity instance) =>
-        nodes.IsClear || instance.IsReleasedInView || (nodes.IsParted && instance.Traits.ServesBothPartitions);
+    public static bool HaveLeasesExpired(ActivityTable table, InstanceActivity instance) =>
+        table.Nodes.IsClear || instance.IsReleasedInView
+        || (instance.Traits.ServesBothPartitions && (table.Nodes.IsParted || HaveAllKeepersReported(table, instance)));
 
     /// <summary>
     /// A lost grant blocks every instance. Other doubts block only an exclusive one, or a service that starts at boot on two nodes would
@@ -117,6 +119,14 @@ internal static class SafetyRule
     /// </summary>
     public static bool Blocks(in Doubt doubt, bool isExclusive, NodeId node) =>
         doubt.Cause == DoubtCause.LostGrant || (isExclusive && doubt.Node != node);
+
+    /// <summary>
+    /// Returns true if no node is outside the view, and the keepers' lists show at most one holder. The wait after the merge of a pair then
+    /// protects nothing (I99). A first start still waits, which gives the nodes' probes time to report.
+    /// </summary>
+    private static bool HaveAllKeepersReported(ActivityTable table, InstanceActivity instance) =>
+        table.ProtocolVersion >= ProtocolFeatures.PromptReturn && instance is { LastGrantNumber: > 0, Grants.Count: <= 1 }
+        && !instance.Doubts.Any(static doubt => doubt.IsAboutGrant) && table.Nodes.AllNodes.All(table.Nodes.IsAnswering);
 
     private static Refusal? FindRival(
         ActivityTable table, InstanceActivity instance, NodeId node, NodeId? holder, Func<InstanceActivity, Grant, bool> willEnd)

@@ -82,7 +82,7 @@ internal sealed class SuspensionCoordinator(ReplicaContext context, KeeperTracke
             return false;
         }
 
-        if (!isUncontested && !SafetyRule.HaveLeasesExpired(context.Table.State.Nodes, activity)) return true;
+        if (!isUncontested && !SafetyRule.HaveLeasesExpired(context.Table.State.Activity, activity)) return true;
 
         // The health checks that resume with the instance may need its address.
         if (policy.StandsOn.Any(support => Decide(support, effects))) return true;
