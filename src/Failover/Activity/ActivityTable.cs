@@ -184,7 +184,9 @@ internal sealed class ActivityTable(NodeEvidence nodes)
         (instance.LastGrantNumber, instance.Earlier) = (number, null);
         // A reservation starts nothing, and another change may replace an instance before it is confirmed.
         instance.IsNew &= grant.Phase == GrantPhase.Reserved;
-        if (grant.Phase != GrantPhase.Reserved) instance.IsReleasedInView = false;
+
+        // The release outlasts this grant, which the view after a departure drops if the keeper does not have it yet.
+        if (grant.Phase != GrantPhase.Reserved && ProtocolVersion < ProtocolFeatures.OrderlyStop) instance.IsReleasedInView = false;
         nodes.HaveHadGrants.Add(grant.Node);
         if (instance.Traits.IsExclusive && grantedAt == Position) Disks.Await(Position);
     }

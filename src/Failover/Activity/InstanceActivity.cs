@@ -27,7 +27,10 @@ internal sealed class InstanceActivity(string name, InstanceTraits traits)
     /// <summary>The instance has never been granted with its present type, so it may be another instance under a new name.</summary>
     public bool IsNew { get; set; }
 
-    /// <summary>The last holder gave the instance back with its lease intact, and only departures have changed the view since.</summary>
+    /// <summary>
+    /// The last holder that gave the instance back had its lease intact, and only departures have changed the view since. No node outside
+    /// the view can have had a grant after that, unless the table has it as a lost grant.
+    /// </summary>
     public bool IsReleasedInView { get; set; }
 
     /// <summary>The highest grant number known; 0 if there is none.</summary>

@@ -71,6 +71,21 @@ public sealed class DepartureTests
     }
 
     [Fact]
+    public void Resource_that_a_departed_node_has_kept_waits_although_it_was_released_earlier_in_that_view()
+    {
+        var cluster = FailoverTestCluster.CreateFormed(3, "web type=script prefer=3");
+        cluster.ActOnResource("web", ResourceAction.Stop);
+        cluster.ActOnResource("web", ResourceAction.Start);
+        cluster.ActOnResource("web", ResourceAction.Hold);
+        cluster[3].Depart();
+        cluster.FormViews([1, 2]);
+
+        cluster.ActOnResource("web", ResourceAction.Release);
+
+        Assert.Equal(ResourceState.Blocked, cluster.StatusOf("web").State);
+    }
+
+    [Fact]
     public void View_of_a_pair_becomes_clear_one_lease_after_the_departure()
     {
         var cluster = CreatePair(Group);
