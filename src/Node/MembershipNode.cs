@@ -74,6 +74,9 @@ public sealed record NodeStartOptions(
 /// <remarks>Single-threaded; the daemon, the simulator and the replayer run this same type.</remarks>
 public sealed partial class MembershipNode : IDisposable
 {
+    /// <summary>What is left after this many passes over the layers waits for the next input.</summary>
+    private const int SettlePassesMax = 8;
+
     private readonly LinkLayer _links;
     private readonly TotemNode _totem;
     private readonly QuorumNode _quorum;
@@ -531,6 +534,20 @@ public sealed partial class MembershipNode : IDisposable
 
     private void EndInput()
     {
+        // A ring of one node delivers a message as it is sent, and no token follows. Without another pass, the node would act on its own
+        // operation only at its next input, so each resource of a group would wait for the idle timer.
+        for (var pass = 0; pass < SettlePassesMax; pass++)
+        {
+            if (!SettleLayers()) break;
+        }
+
+        _links.Flush(_wiring);
+        _expectedWakeup = NextDeadline;
+    }
+
+    /// <summary>Lets the layers act and sends their messages. Returns true if sending has changed the resource table.</summary>
+    private bool SettleLayers()
+    {
         _wiring.DrainPeerUpdates();
         BeginLockRecoveryAfterRestart();
         foreach (var replica in _replicas) replica.EndInput(_lastInputAt);
@@ -540,10 +557,10 @@ public sealed partial class MembershipNode : IDisposable
         // The state exchange of a new view may void confirmations, so they count only while the resource table is live.
         if (_resources.Replication.IsPrimary)
             _quorum.OnConfirmedDown(((IReplicatedTable)_resources.Failover).ConfirmedDown, _resources.Failover.PermanentlyDown, _wiring);
+        var position = _resources.Replication.Position;
         _wiring.DrainControlMessages();
         while (Checkpoints.Settle(_lastInputAt)) _wiring.DrainControlMessages();
-        _links.Flush(_wiring);
-        _expectedWakeup = NextDeadline;
+        return _resources.Replication.Position != position;
     }
 
     /// <summary>

@@ -91,24 +91,19 @@ public sealed class OrderlyStopTests
     }
 
     [Theory]
-    [InlineData(QuorumSetup.Majority)]
-    [InlineData(QuorumSetup.TwoNode)]
-    [InlineData(QuorumSetup.FiftyFiftyWitness)]
-    public void Group_of_a_departed_node_starts_without_waiting_for_its_lease(QuorumSetup setup)
-    {
-        var chain = Enumerable.Range(0, 8)
-            .Select(static i => new ResourceSpec($"r{i}", "process", "{}") { With = i > 0 ? $"r{i - 1}" : null }).ToList();
-        var delays = new KeeperDelays { MaxResponseTime = 0, MaxStartTime = 0, MaxStopTime = 0 };
-        var cluster = new MaintainedCluster(setup, false, null, options => options with { Resources = chain, KeeperTiming = delays });
-        cluster.StartAll();
-        var owner = cluster.GetOwner("r0");
-        SimulatedHost? FindSuccessor() => cluster.Hosts.FirstOrDefault(host => host != owner && host.RunsService(chain[^1].Name));
+    [MemberData(nameof(Setups))]
+    public void Group_of_a_departed_node_starts_without_waiting_for_its_lease(QuorumSetup setup) =>
+        AssertHandoverAwaitsNoLease(setup, CreateChain());
 
-        owner.StopCleanly();
-        cluster.World.RunTo(cluster.World.Now + (30 * Second), () => FindSuccessor() is not null);
+    [Theory]
+    [MemberData(nameof(Setups))]
+    public void Exclusive_group_of_a_departed_node_starts_without_waiting_for_its_lease(QuorumSetup setup) =>
+        AssertHandoverAwaitsNoLease(setup, CreateChain().ConvertAll(static spec => spec with { Exclusive = true }));
 
-        Assert.False(FindSuccessor()?.Node?.Resources.IsClear);
-    }
+    [Fact]
+    public void Group_that_serves_both_partitions_starts_without_waiting_for_the_lease_of_a_departed_node() =>
+        AssertHandoverAwaitsNoLease(
+            QuorumSetup.TwoNode, CreateChain().ConvertAll(static spec => spec with { ServesBothPartitions = true }));
 
     [Theory]
     [MemberData(nameof(Setups))]
@@ -189,6 +184,23 @@ public sealed class OrderlyStopTests
         });
         cluster.StartAll();
         return cluster;
+    }
+
+    private static List<ResourceSpec> CreateChain() =>
+        [.. Enumerable.Range(0, 8).Select(static i => new ResourceSpec($"r{i}", "process", "{}") { With = i > 0 ? $"r{i - 1}" : null })];
+
+    private static void AssertHandoverAwaitsNoLease(QuorumSetup setup, List<ResourceSpec> chain)
+    {
+        var delays = new KeeperDelays { MaxResponseTime = 0, MaxStartTime = 0, MaxStopTime = 0 };
+        var cluster = new MaintainedCluster(setup, false, null, options => options with { Resources = chain, KeeperTiming = delays });
+        cluster.StartAll();
+        var owner = cluster.GetOwner("r0");
+        SimulatedHost? FindSuccessor() => cluster.Hosts.FirstOrDefault(host => host != owner && host.RunsService(chain[^1].Name));
+
+        owner.StopCleanly();
+        cluster.Wait(Second / 2);   // less than a lease
+
+        Assert.NotNull(FindSuccessor());
     }
 
     private static SimulatedHost[] ListOwnerLast(MaintainedCluster cluster) =>
