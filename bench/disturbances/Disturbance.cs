@@ -20,6 +20,7 @@ internal sealed record Disturbance(string Name, Func<FailoverTestBed, Cancellati
             new Disturbance($"cable-{seconds}", (bed, token) => DropAsync(bed, Silence(1), seconds, token)) { HitsOwner = true }),
         .. Seconds.Select(static seconds =>
             new Disturbance($"pause-{seconds}", (bed, token) => PauseAsync(bed, seconds, token)) { HitsOwner = true, PauseSeconds = seconds }),
+        new("stop", static (_, _) => Task.CompletedTask) { HitsOwner = true, StopsOwner = true },
         new("congested", CongestAsync),
         new("two-failures", FailTwiceAsync) { Machines = 5 },
         new("one-way", static (bed, token) => DropAsync(bed, ["iifname \"v1l0\" oifname \"v2l0\" drop"], 10, token)) { Links = 2 },
@@ -31,6 +32,9 @@ internal sealed record Disturbance(string Name, Func<FailoverTestBed, Cancellati
 
     /// <summary>The owner alone is disturbed, so its address and its ordinary service may rightly fail over.</summary>
     public bool HitsOwner { get; init; }
+
+    /// <summary>The owner's cluster software is stopped in order, so all its services move.</summary>
+    public bool StopsOwner { get; init; }
 
     /// <summary>The time for which the disturbance itself keeps the owner's processes from running.</summary>
     public int PauseSeconds { get; init; }

@@ -9,8 +9,9 @@ namespace Membership.Bench.Disturbances;
 /// <param name="HealthyRestarts">Those that replaced a process on a node that was not singled out by the disturbance.</param>
 /// <param name="IsExclusiveInterrupted">The exclusive service ended or did not run for a while; null if the system has none.</param>
 /// <param name="ClientPause">The longest time for which the address did not answer.</param>
+/// <param name="ServicePause">The longest time for which the ordinary or the exclusive service ran nowhere.</param>
 internal sealed record Harm(
-    int Fencings, int Kills, int Restarts, int HealthyRestarts, bool? IsExclusiveInterrupted, double ClientPause,
+    int Fencings, int Kills, int Restarts, int HealthyRestarts, bool? IsExclusiveInterrupted, double ClientPause, double ServicePause,
     double AddressOverlap, double ExclusiveOverlap, double OrdinaryOverlap)
 {
     /// <summary>Nothing happened that Membership promises to avoid.</summary>
@@ -30,7 +31,7 @@ internal static class DisturbanceRound
     public static async Task<Harm> RunAsync(
         DisturbedSystem system, Disturbance disturbance, string? logDirectory, CancellationToken cancellationToken)
     {
-        using var bed = new FailoverTestBed(disturbance.Machines, addresses: 1, disturbance.Links);
+        using var bed = new FailoverTestBed(system.IsPair ? 2 : disturbance.Machines, addresses: 1, disturbance.Links);
         try
         {
             var services = new ServiceLog(bed);
@@ -48,8 +49,10 @@ internal static class DisturbanceRound
             return new Harm(
                 fencings, runs.Count(static run => !run.WasStoppedInOrder && run.Beats[^1] < ServiceLog.Now - ServiceLog.GapMax),
                 CountStarts(runs), CountStarts(disturbance.HitsOwner ? bystander : runs),
-                system.IsClusterManager ? IsInterrupted(exclusive, since, disturbance.PauseSeconds) : null,
-                answers.GetLongestDowntime(timestamp).TotalSeconds, answers.GetSplitBrainTime().TotalSeconds,
+                system.IsClusterManager && !disturbance.StopsOwner ? IsInterrupted(exclusive, since, disturbance.PauseSeconds) : null,
+                answers.GetLongestDowntime(timestamp).TotalSeconds,
+                Math.Max(ServiceLog.MeasurePause(ordinary, since), system.IsClusterManager ? ServiceLog.MeasurePause(exclusive, since) : 0),
+                answers.GetSplitBrainTime().TotalSeconds,
                 ServiceLog.MeasureOverlap(exclusive), ServiceLog.MeasureOverlap(ordinary));
 
             List<ServiceRun> Read(string service) => services.Read(service, since);
@@ -57,11 +60,12 @@ internal static class DisturbanceRound
         }
         finally
         {
-            if (logDirectory is not null) bed.CopyLogs(Path.Combine(logDirectory, $"{system.Name}.{disturbance.Name}"));
+            if (logDirectory is not null) bed.CopyLogs(logDirectory);
         }
 
         async Task DisturbAsync(FailoverTestBed disturbed)
         {
+            if (disturbance.StopsOwner) system.Stop(disturbed.Machines[0]);
             await disturbance.InjectAsync(disturbed, cancellationToken);
             await Task.Delay(ObservationTime, cancellationToken);
         }

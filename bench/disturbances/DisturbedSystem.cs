@@ -12,7 +12,16 @@ namespace Membership.Bench.Disturbances;
 internal abstract record DisturbedSystem(string Name, params (string File, string Package)[] RequiredFiles)
 {
     public static IReadOnlyList<DisturbedSystem> All { get; } =
-        [new DisturbedMembership(), new DisturbedPacemaker(), new DisturbedKeepalived()];
+    [
+        new DisturbedMembership(), new DisturbedPacemaker(), new DisturbedKeepalived(), new DisturbedKeepalivedPair(),
+        new ImportedPair(new DisturbedKeepalivedPair()), new DisturbedHeartbeat(), new ImportedPair(new DisturbedHeartbeat()),
+    ];
+
+    /// <summary>Whether the system has two machines. It then runs only if it is named, and only the rows that disturb the owner.</summary>
+    public virtual bool IsPair => false;
+
+    /// <summary>Whether the system is Membership, whose harm decides the exit code.</summary>
+    public virtual bool IsMembership => false;
 
     /// <summary>Whether the system has fencing, several links, and services that are bound to a node.</summary>
     public virtual bool IsClusterManager => true;
@@ -23,12 +32,24 @@ internal abstract record DisturbedSystem(string Name, params (string File, strin
     /// <summary>Completes the configuration once all machines are powered on.</summary>
     public virtual Task PrepareAsync(FailoverTestBed bed, ServiceLog services, CancellationToken cancellationToken) => Task.CompletedTask;
 
+    /// <summary>Stops the system on a machine in order.</summary>
+    public abstract void Stop(EmulatedMachine machine);
+
+    public bool Supports(Disturbance row) => (row.Links == 1 || IsClusterManager) && (row.HitsOwner || !IsPair);
+
+    protected static void RunMbr(EmulatedMachine machine, string command) =>
+        machine.RunShellCommand($"'{BuildExecutables.Current.CliPath}' {command} --socket '{machine.DiskDirectory}/api.sock'");
+
     protected static IEnumerable<System.Net.IPAddress> ListAddresses(FailoverTestBed bed, EmulatedMachine machine) =>
         Enumerable.Range(0, bed.Network.LinkCount).Select(link => VirtualNetwork.Address(machine.HostNumber, link));
 }
 
 internal sealed record DisturbedMembership() : DisturbedSystem("membership")
 {
+    public override bool IsMembership => true;
+
+    public override void Stop(EmulatedMachine machine) => RunMbr(machine, "node stop --yes");
+
     public override string Install(FailoverTestBed bed, EmulatedMachine machine, ServiceLog services)
     {
         var nodes = bed.Machines.Select(node =>
@@ -58,13 +79,14 @@ internal sealed record DisturbedMembership() : DisturbedSystem("membership")
         await FailoverTestBed.WaitUntilAsync(
             "all nodes to join", TimeSpan.FromSeconds(60), () => new MembershipSystem("lan") { MachineCount = bed.Machines.Count }.IsSettled(bed, first),
             cancellationToken, FailoverTestBed.SlowPollInterval);
-        foreach (var name in new[] { "address", ServiceLog.Ordinary, ServiceLog.Exclusive })
-            first.RunShellCommand($"'{BuildExecutables.Current.CliPath}' resource move {name} n1 --socket '{first.DiskDirectory}/api.sock'");
+        foreach (var name in new[] { "address", ServiceLog.Ordinary, ServiceLog.Exclusive }) RunMbr(first, $"resource move {name} n1");
     }
 }
 
 internal sealed record DisturbedPacemaker() : DisturbedSystem("pacemaker", [.. new PacemakerSystem().RequiredFiles])
 {
+    public override void Stop(EmulatedMachine machine) => machine.RunShellCommand("pacemakerd --shutdown");
+
     public override string Install(FailoverTestBed bed, EmulatedMachine machine, ServiceLog services)
     {
         var nodes = bed.Machines.Select(node => $"node {{\nname: {node.Name}\nnodeid: {node.HostNumber}\n"
@@ -106,38 +128,5 @@ internal sealed record DisturbedPacemaker() : DisturbedSystem("pacemaker", [.. n
             cibadmin --modify --allow-create --scope configuration --xml-text \
                 '<configuration><resources>{resources}</resources><constraints>{string.Concat(constraints)}</constraints></configuration>'
             """);
-    }
-}
-
-/// <summary>keepalived starts and stops the ordinary service from its notify scripts. It has no exclusive service.</summary>
-internal sealed record DisturbedKeepalived() : DisturbedSystem("keepalived", [.. new KeepalivedSystem(IsFast: false).RequiredFiles])
-{
-    public override bool IsClusterManager => false;
-
-    public override string Install(FailoverTestBed bed, EmulatedMachine machine, ServiceLog services)
-    {
-        machine.WriteFile("/notify", $"""
-            #!/bin/sh
-            [ ! -e /run/service.pid ] || kill "$(cat /run/service.pid)"
-            rm -f /run/service.pid
-            [ "$3" = MASTER ] || exit 0
-            setsid {ServiceLog.Program} {services.Folder} {ServiceLog.Ordinary} &
-            echo $! > /run/service.pid
-            """, UnixFileMode.UserRead | UnixFileMode.UserExecute);
-        machine.WriteFile("/keepalived.conf", $$"""
-            global_defs {
-                script_user root
-            }
-            vrrp_instance web {
-                interface l0
-                virtual_router_id 51
-                priority {{(machine.HostNumber == 1 ? 150 : 100 - machine.HostNumber)}}
-                notify {{machine.DiskDirectory}}/notify
-                virtual_ipaddress {
-                    {{bed.VirtualIps[0]}}/24
-                }
-            }
-            """);
-        return new KeepalivedSystem(IsFast: false).GetBootScript(bed, machine);
     }
 }

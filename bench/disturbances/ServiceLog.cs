@@ -36,6 +36,13 @@ internal sealed class ServiceLog(FailoverTestBed bed)
         beat => runs.Any(newer => newer.Node != older.Node
             && newer.Beats[0] > older.Beats[0] && newer.Beats[0] < beat && beat < newer.Beats[^1])));
 
+    /// <summary>Returns the longest time in seconds, from a time until now, in which none of the processes ran.</summary>
+    public static double MeasurePause(IReadOnlyList<ServiceRun> runs, double since)
+    {
+        List<double> beats = [since, .. runs.SelectMany(static run => run.Beats).Where(beat => beat > since).Order(), Now];
+        return beats.Zip(beats.Skip(1)).Max(static pair => pair.Second - pair.First);
+    }
+
     /// <summary>Returns the processes of a service that were running at or after a time, oldest first.</summary>
     public List<ServiceRun> Read(string service, double since) =>
     [
@@ -46,6 +53,27 @@ internal sealed class ServiceLog(FailoverTestBed bed)
            orderby beats[0]
            select new ServiceRun(Path.GetFileName(path).Split(' ')[1], beats, lines[^1] == "stopped"),
     ];
+
+    /// <summary>Writes a script for the ordinary service, and returns its path. It is an init script and a notify script.</summary>
+    public string WriteControlScript()
+    {
+        var path = Path.Combine(bed.Folder, "control");
+        if (File.Exists(path)) return path;
+        File.WriteAllText(path, $"""
+            #!/bin/sh
+            case "$1 $3" in
+                status*) [ -e /run/service.pid ] && echo running && exit 0; echo stopped; exit 3 ;;
+                start* | *MASTER)
+                    [ ! -e /run/service.pid ] || exit 0
+                    setsid {Program} {Folder} {Ordinary} >/dev/null 2>&1 &
+                    echo $! > /run/service.pid ;;
+                *) [ ! -e /run/service.pid ] || kill "$(cat /run/service.pid)"; rm -f /run/service.pid ;;
+            esac
+
+            """);
+        File.SetUnixFileMode(path, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
+        return path;
+    }
 
     public bool IsRunningOn(string service, string node) => Read(service, Now) is [var only] && only.Node == node;
 
