@@ -41,7 +41,7 @@ public static class ProtocolFeatures
     /// <summary>All resources stop before departures end the quorum, and a departure delays no start of what it released.</summary>
     public const uint OrderlyStop = ProtocolVersions.V6;
 
-    /// <summary>A resource that both partitions may serve waits for no lease once every node's keeper has reported.</summary>
+    /// <summary>A node that returns from a pause begins no second wait for leases before its resources resume.</summary>
     public const uint PromptReturn = ProtocolVersions.V6;
 
     /// <summary>A resource can have its own grace, for which its successor waits.</summary>
