@@ -110,11 +110,21 @@ print_token() { mbr "$1" lock run report --wait 30s -- printenv MBR_LOCK_TOKEN; 
 
 has_connected_to_a_keeper() { (($(grep -c -F 'membershipd[5001]' "$lab/n$1.log") >= $2)); }
 
+# keep_idle_keeper NODE: a daemon's own keeper exits when it is idle, so this starts one that waits for the next daemon, as a unit does.
+keep_idle_keeper() {
+    stop_keepers "$1"
+    rm -f "$lab/keeper$1.log"
+    "${builds[$1]}/membership-keeper/membership-keeper" --dir "$lab/state$1/keeper" >"$lab/keeper$1.log" 2>&1 </dev/null &
+    keepers[$1]=$!
+    await "a keeper waits for the next daemon of n$1" grep -F listening "$lab/keeper$1.log"
+}
+
 # replace BUILD NODE VERSION: restarts the daemon and then the keeper, like the package's postinst script. The resource is on n2.
 replace() {
     local node=$2 starts
     starts=$(wc -l <"$lab/starts")
     stop_daemons "$node"
+    ((node == 2)) || keep_idle_keeper "$node"
     start "$1" "$node"
     await "the daemon of n$node works with the other release's keeper" has_connected_to_a_keeper "$node" 1
     await "n$node sees the resource on n2" runs_on "$node" n2

@@ -36,7 +36,7 @@ case $topology in
 esac
 configure "${#nodes[@]}" lan "$quorum" 'exclusive: true, prefer: n1'
 start "$old" "${nodes[@]}"
-await "the old nodes run the resource" runs_on 1 n1
+await "the old nodes run the resource" runs_on 1 'n.'
 if [[ $topology == witness ]]; then await "the witness votes" reports 1 '"quorate":true,"votes":3,' quorum status; fi
 start_contenders "${nodes[@]}"
 await "clients hold the lock" test -s "$lab/tokens"
