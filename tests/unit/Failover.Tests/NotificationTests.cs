@@ -18,6 +18,6 @@ public sealed class NotificationTests
 
         Assert.Equal(
             ["1 stops state", "1 stops generic", "2 starts state", "2 starts generic"],
-            cluster.KeeperActionLog.Where(static line => !line.Contains("web", StringComparison.Ordinal)).Skip(2));
+            cluster.KeeperActionLog.Where(static line => !line.Contains("web", StringComparison.Ordinal)));
     }
 }
