@@ -279,6 +279,8 @@ internal sealed class KeeperSession(
         {
             while (await commands.WaitToReadAsync(cancellationToken))
             {
+                // The ring thread may still be queuing the other starts of the same decision.
+                if (commands.TryPeek(out var first) && first is KeeperCommand.Start) await AwaitEndOfInputAsync(cancellationToken);
                 List<KeeperCommand> batch = [];
                 while (commands.TryRead(out var command))
                 {
@@ -300,6 +302,18 @@ internal sealed class KeeperSession(
         catch (OperationCanceledException)
         {
             // The connection has ended.
+        }
+    }
+
+    private async Task AwaitEndOfInputAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            await host.InvokeAsync(static _ => true, cancellationToken);
+        }
+        catch (RingStoppedException)
+        {
+            // No further command follows.
         }
     }
 

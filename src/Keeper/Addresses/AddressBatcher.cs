@@ -14,8 +14,12 @@ internal sealed record AddressStart(Func<Task> ProbeAsync, Func<AddressAssignmen
 /// </summary>
 internal sealed class AddressBatcher(InterfaceMonitor interfaces, AddressGuardWorker guards)
 {
+    /// <summary>How often late members may prolong the wait of a batch.</summary>
+    private const int ExtensionsMax = 8;
+
     private readonly Lock _gate = new();
-    private Queue<Member>? _joining;   // Null unless a batch still takes members.
+    private readonly Queue<Member> _joining = [];
+    private TaskCompletionSource? _joined;   // Null unless a batch still takes members.
 
     private sealed class Member(AddressStart steps)
     {
@@ -47,8 +51,9 @@ internal sealed class AddressBatcher(InterfaceMonitor interfaces, AddressGuardWo
         var member = new Member(steps);
         lock (_gate)
         {
-            if (_joining is null) Task.Run(RunBatchAsync).StopProcessOnFailure("starting virtual IPs");
-            (_joining ??= []).Enqueue(member);
+            _joining.Enqueue(member);
+            if (_joined is null) Task.Run(RunBatchAsync).StopProcessOnFailure("starting virtual IPs");
+            (_joined ??= new(TaskCreationOptions.RunContinuationsAsynchronously)).TrySetResult();
         }
 
         return member.Done.Task;
@@ -58,15 +63,20 @@ internal sealed class AddressBatcher(InterfaceMonitor interfaces, AddressGuardWo
     {
         List<Member> members = [];
         List<Task> probes = [];
-
-        // Joining takes much less time than probing, so the queue runs empty only after the last of the simultaneous starts.
-        using (guards.PostponeChanges())
+        for (var extensions = 0; ; extensions++)
         {
-            while (TakeMember() is { } member)
+            Task? joined;
+            using (guards.PostponeChanges())
             {
-                members.Add(member);
-                probes.Add(ProbeAsync(member));
+                while (TakeMember(staysOpen: extensions < ExtensionsMax, out joined) is { } member)
+                {
+                    members.Add(member);
+                    probes.Add(ProbeAsync(member));
+                }
             }
+
+            if (joined is null) break;
+            if (await Task.WhenAny(joined, Task.WhenAll(probes)) != joined) extensions = ExtensionsMax;
         }
 
         await Task.WhenAll(probes);
@@ -81,12 +91,15 @@ internal sealed class AddressBatcher(InterfaceMonitor interfaces, AddressGuardWo
         }
     }
 
-    private Member? TakeMember()
+    /// <summary>Returns the next member, or null and a task that completes when another one joins. A closed batch gets no task.</summary>
+    private Member? TakeMember(bool staysOpen, out Task? joined)
     {
         lock (_gate)
         {
-            if (_joining is { Count: > 0 }) return _joining.Dequeue();
-            _joining = null;
+            joined = null;
+            if (_joining.TryDequeue(out var member)) return member;
+            _joined = staysOpen ? new(TaskCreationOptions.RunContinuationsAsynchronously) : null;
+            joined = _joined?.Task;
             return null;
         }
     }
