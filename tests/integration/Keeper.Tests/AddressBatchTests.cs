@@ -1,5 +1,4 @@
 using Membership.KeeperContract;
-using Membership.Namespaces;
 
 namespace Membership.Keeper.Tests;
 
