@@ -85,6 +85,8 @@ public sealed partial class ConfigurationReader
         var withSecondary = ReadResourceReferences(map, "with_secondary", name).FirstOrDefault();
         var (with, sameNodeAs) = (ReadColocation(map, "with", name), ReadColocation(map, "same_node_as", name));
         if (with is not null && sameNodeAs is not null) map.AddError("same_node_as", "conflicts with the key with. Delete one of them.");
+        if (sameNodeAs is not null && map.Find("after") is not null)
+            map.AddError("same_node_as", "conflicts with the key after, because a set starts and stops together. Use with instead.");
         var resource = new ResourceSpec(name, type, settings)
         {
             Prefer = ReadPreferredNodes(map, nodes, isClone ? only : allowed),

@@ -6,7 +6,11 @@ namespace Membership.Daemon.Resources;
 /// Tracks which probes count as failed. After its first result, a probe changes state only after <c>fall</c> or <c>rise</c> equal results
 /// in a row. Unknown results are ignored.
 /// </summary>
-internal sealed class ProbeFailureTracker
+/// <param name="isInService">
+/// Returns true if a resource with this probe runs here. A required probe has then passed before, for example under the previous daemon, so
+/// its first failure must not stop the resource either.
+/// </param>
+internal sealed class ProbeFailureTracker(Func<string, bool>? isInService = null)
 {
     private Dictionary<string, Verdict> _verdicts = [];
 
@@ -25,7 +29,9 @@ internal sealed class ProbeFailureTracker
         {
             if (_verdicts.TryGetValue(probe, out var before))
                 verdicts[probe] = result is { } fails ? Advance(probe, before, fails) : before;
-            else if (result is { } first) verdicts[probe] = new(first);
+            else if (result is { } first)
+                verdicts[probe] =
+                    ResourceProbe.IsRequired(probe) && isInService?.Invoke(probe) == true ? Advance(probe, new(false), first) : new(first);
         }
 
         var known = outcomes.Select(static each => each.Probe).Where(verdicts.ContainsKey).ToLookup(probe => verdicts[probe].Fails);

@@ -1,5 +1,6 @@
 using Membership.Daemon.Ring;
 using Membership.Failover;
+using Membership.Links;
 
 namespace Membership.Daemon.Resources;
 
@@ -11,14 +12,15 @@ namespace Membership.Daemon.Resources;
 /// <param name="states">Provides the active resource definitions.</param>
 /// <param name="keeper">Runs the probes outside the daemon's sandbox.</param>
 /// <param name="time">The clock that schedules the probes.</param>
-internal sealed class ProbeScheduler(RingHost host, ResourceHistory states, KeeperProbeClient keeper, TimeProvider time)
+internal sealed class ProbeScheduler(NodeId self, RingHost host, ResourceHistory states, KeeperProbeClient keeper, TimeProvider time)
 {
     private static readonly TimeSpan PeriodMin = TimeSpan.FromMilliseconds(100);
 
     /// <summary>The longest time until a probe without a result runs again.</summary>
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(2);
 
-    private readonly ProbeFailureTracker _tracker = new();
+    private readonly ProbeFailureTracker _tracker = new(probe =>
+        states.Current?.State.Resources.Any(resource => resource.Owner == self && resource.Spec.Probes.Contains(probe)) == true);
 
     /// <summary>The next or current run of each probe. Its result says whether the probe fails, and when the next run is due.</summary>
     private readonly Dictionary<string, Task<(bool? Fails, TimeSpan NextAt)>> _runs = [];

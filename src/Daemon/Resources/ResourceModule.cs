@@ -34,7 +34,8 @@ internal sealed class ResourceModule(
     [
         keeper.RunAsync(cancellationToken),
         feed.FenceTasks.RunAsync(node.Host, feed.FencingClient, node.CurrentConfiguration, node.LocalNodeId, cancellationToken),
-        new ProbeScheduler(node.Host, feed.StateHistory, feed.ProbeClient, TimeProvider.System).RunAsync(cancellationToken),
+        new ProbeScheduler(node.LocalNodeId, node.Host, feed.StateHistory, feed.ProbeClient, TimeProvider.System)
+            .RunAsync(cancellationToken),
     ];
 
     public Task HandOverAsync(bool isSigTerm)

@@ -80,14 +80,14 @@ internal sealed class StopRule(InstanceCatalog catalog)
     }
 
     /// <summary>Returns an instance that stands on this one and has to stop first, or null.</summary>
-    /// <remarks>The members of a set move in one step, so each of them also waits for what stands on the others.</remarks>
+    /// <remarks>The members of a set move in one step, so each also waits for what stands on the others, unless that is stuck.</remarks>
     public InstanceEntry? FindAwaitedDependent(InstanceEntry entry)
     {
         if (FindOwnAwaitedDependent(entry) is { } own) return own;
         if (!IsMoving(entry) || catalog.FindSetHead(entry.Instance) is not { } head) return null;
         if (_awaitedBySets.TryGetValue(head, out var awaited)) return awaited;
         return _awaitedBySets[head] = AddressSets.ListMembers(catalog, head).Where(IsMoving).Select(FindOwnAwaitedDependent)
-            .FirstOrDefault(static dependent => dependent is not null);
+            .FirstOrDefault(static dependent => dependent is { Activity.ActiveGrant.Phase: not GrantPhase.StopFailed });
 
         static bool IsMoving(InstanceEntry each) => each is { Holder: { } holder, Wish.Target: { } target } && holder != target;
     }

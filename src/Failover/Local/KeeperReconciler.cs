@@ -75,7 +75,8 @@ internal sealed class KeeperReconciler(ReplicaContext context, KeeperTracker kee
     private bool AwaitsTransition(string name, HashSet<string> staying) =>
         context.FindInstance(name) is { Spec: { IsIndependent: true, IsNotification: true } }
         && context.Table.ListEarlierMembersOfSet(name).Any(other => (other.Capabilities.IsAddress || other.IsNotification)
-            && keeper.Entries.ContainsKey(other.Name) && !staying.Contains(other.Name));
+            && keeper.Entries.ContainsKey(other.Name) && !staying.Contains(other.Name)
+            && context.FindInstance(other.Name) is not { Grant.Phase: GrantPhase.StopFailed });
 
     private static bool IsStopping(LocalGrant grant) => grant.Phase is GrantPhase.Stopping or GrantPhase.StopFailed;
 

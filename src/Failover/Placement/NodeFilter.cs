@@ -61,7 +61,9 @@ internal sealed class NodeFilter(
     public (List<int> Eligible, List<Obstacle> Obstacles) FindLeastFailed(List<Instance> set)
     {
         var (head, taken) = (set[0], FindTakenNodes(set[0]));
-        var fixedObstacles = Array.ConvertAll(members, member => FindObstacle(head, member, taken, countsFailures: false));
+        var needs = head.Spec.Needs.Count == 0 ? null : CapacityLedger.Sum([head]);
+        var fixedObstacles = Array.ConvertAll(members, member =>
+            FindObstacle(head, member, taken, countsFailures: false) ?? (needs is null ? null : FindShortage([head], needs, member.Node)));
         var faults = Array.ConvertAll(members, member => set.Select(each => FindFault(each, member)).OfType<Obstacle>().ToList());
         var allowed = Enumerable.Range(0, members.Length).Where(member => fixedObstacles[member] is null).ToList();
         var fewest = allowed.Min(member => (int?)faults[member].Count);
@@ -70,7 +72,8 @@ internal sealed class NodeFilter(
         return (eligible, [.. others.Select(member => fixedObstacles[member] ?? faults[member][0])]);
 
         Obstacle? FindFault(Instance instance, in Candidate member) =>
-            (facts[instance.Index].IsUnproven ? null : FindFailureOfNode(instance, member.Node)) ?? FindNotReady([instance], member);
+            FindFailingProbe(instance, member) ?? (facts[instance.Index].IsUnproven ? null : FindFailureOfNode(instance, member.Node))
+            ?? FindNotReady([instance], member);
     }
 
     /// <summary>A duplicate of an address would follow its set to any node, so it is no reason to interrupt the other members.</summary>
@@ -87,7 +90,7 @@ internal sealed class NodeFilter(
         if (member.Obstacle is { } kind) return new Obstacle(node, kind, name);
         if (facts[instance.Index].HeldFollower is { } held && held.Node != node)
             return new Obstacle(node, ObstacleKind.HeldElsewhere, name, held.Name);
-        if (member.FindFailingProbe(instance.Spec) is { } probe) return new Obstacle(node, ObstacleKind.RequiredProbeFails, name, probe);
+        if (FindFailingProbe(instance, member) is { } excluded) return excluded;
         if (countsFailures && FindFailureOfNode(instance, node) is { } failed) return failed;
         foreach (var clone in instance.RequiredClones)
         {
@@ -101,6 +104,10 @@ internal sealed class NodeFilter(
             return new Obstacle(node, ObstacleKind.NotPromotable, name, new PromotionRefusal(cause, replicas.Unheard));
         return taken?.GetValueOrDefault(node) is { } other ? new Obstacle(node, ObstacleKind.Apart, name, other) : null;
     }
+
+    private static Obstacle? FindFailingProbe(Instance instance, in Candidate member) => member.FindFailingProbe(instance.Spec) is { } probe
+        ? new Obstacle(member.Node, ObstacleKind.RequiredProbeFails, instance.Name, probe)
+        : null;
 
     /// <summary>Returns the obstacle if a required probe of the group has no result on a member yet, or null.</summary>
     public Obstacle? FindPendingProbe(List<Instance> group, int member)

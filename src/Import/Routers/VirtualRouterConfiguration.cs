@@ -122,6 +122,13 @@ internal sealed record VirtualRouterConfiguration(string Name, string NewKeyReas
     private VirtualRouter Reconcile(VirtualRouter router, int nodeCount, List<ImportNote> notes)
     {
         var definitions = ListDefinitions(router);
+        if (router.Advertisement is not null || router.Addresses.Count == 0)
+            notes.AddRange(
+                from hook in router.Hooks
+                where hook is { IsRule: false, Stopped: not null }
+                select ImportNote.At(
+                    hook.Origin, ImportNoteSeverity.Difference,
+                    $"{hook.Origin.Text}: on a release, the scripts start in reverse order, and before the addresses are removed"));
         return router with
         {
             Addresses = [.. router.Addresses.Select(address => ReconcileInterface(address, router, notes))],

@@ -88,7 +88,7 @@ public sealed class BalancerImportTests : IDisposable
         var text = await _harness.ImportAsync(
             Instance + "virtual_server_group G {\n10.0.0.100-101 80\nfwmark 1\n}\nvirtual_server group G { real_server 10.0.0.11 80 }");
 
-        Assert.Matches("(?s)'10.0.0.101', with: 'V'.*'V-lb80'.*'10.0.0.101-lb80'.*fwmark 1: not imported", text);
+        Assert.Matches("(?s)'10.0.0.101', same_node_as: 'V'.*'V-lb80'.*'10.0.0.101-lb80'.*fwmark 1: not imported", text);
     }
 
     [Theory]

@@ -246,9 +246,9 @@ public sealed class RouterImportTests : IDisposable
         "started: [\"/bin/bash\", \"-c\", \"/etc/a.sh >/tmp/log\"]")]
     [InlineData(
         "notify_backup /etc/a.sh",
-        "notify_backup /etc/a.sh: runs when a node releases the virtual IP, but no longer when a node starts as the standby")]
+        "notify_backup /etc/a.sh: runs when a node releases the virtual IP for any reason, but no longer when a node starts")]
     [InlineData(
-        "notify /etc/a.sh", "notify /etc/a.sh: runs when a node releases the virtual IP, but no longer when a node starts as the standby")]
+        "notify /etc/a.sh", "notify /etc/a.sh: runs when a node releases the virtual IP for any reason, but no longer when a node starts")]
     [InlineData("notify_stop /etc/a.sh", "notify_stop /etc/a.sh: runs whenever the node releases the virtual IP, for any reason")]
     [InlineData(
         "notify_master /etc/ends.sh",

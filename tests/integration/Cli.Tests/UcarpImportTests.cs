@@ -43,7 +43,7 @@ public sealed class UcarpImportTests : IDisposable
     [InlineData("exec /sbin/ifconfig $1:254 $2 netmask 255.255.0.0 up", "address: \"10.0.0.100/16\", interface: \"eth0\"")]
     [InlineData(
         "ip addr add $2/24 dev $1 && ip addr add 172.16.0.9/16 dev eth1",
-        "name: \"10.0.0.100-2\", type: ip, address: \"172.16.0.9/16\", interface: \"eth1\", with: \"10.0.0.100\"")]
+        "name: \"10.0.0.100-2\", type: ip, address: \"172.16.0.9/16\", interface: \"eth1\", same_node_as: \"10.0.0.100\"")]
     [InlineData(
         "ip=$2\nif [[ ! $ip =~ / ]]; then\n  ip=$ip/32\nfi\nif ! ip addr show $1 | grep -wq $ip; then\n  ip addr add $ip dev $1\nfi",
         "address: \"10.0.0.100/32\", interface: \"eth0\"")]

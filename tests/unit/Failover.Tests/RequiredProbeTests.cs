@@ -59,6 +59,21 @@ public sealed class RequiredProbeTests
     }
 
     [Fact]
+    public void Set_with_a_member_that_fails_everywhere_still_follows_the_probe_of_another()
+    {
+        var cluster = CreatePair("web type=ip prefer=1; probed type=ip same=web required=/bin/check; broken type=ip same=web restarts=0");
+        cluster.RunForSeconds(30);
+        cluster[2].FailingResources.Add("broken");
+        cluster[1].FailResource("broken");
+        cluster.RunForSeconds(5);
+        var owner = cluster.StatusOf("web").Owner!.Value.Value;
+
+        Report(cluster, owner, Fails);
+
+        Assert.Equal((ResourceState.Running, 3 - owner), (cluster.StatusOf("probed").State, cluster.StatusOf("probed").Owner?.Value));
+    }
+
+    [Fact]
     public void Results_outlast_a_change_of_the_view()
     {
         var cluster = CreatePair("web prefer=1 failback=always required=/bin/check");

@@ -93,6 +93,14 @@ public sealed class PlacementConfigurationTests
     public void Invalid_placement_is_refused_with_one_error(string resources, string error) =>
         Assert.Contains(error, Assert.Single(Read(resources, Nodes).Errors).ToString(), StringComparison.Ordinal);
 
+    [Theory]
+    [InlineData("a: prefer: n1; b: same_node_as: a", "resources[1].same_node_as is a, but must be a resource of type ip")]
+    [InlineData("a: prefer: n1; b: same_node_as: a, with: a", "resources[1].same_node_as conflicts with the key with")]
+    [InlineData("a: prefer: n1; b: same_node_as: a, after: a", "resources[1].same_node_as conflicts with the key after")]
+    [InlineData("a: probes: [{ command: [/bin/x], required: true, weight: 2 }]", "weight has no effect on a required probe")]
+    public void Invalid_set_or_required_probe_is_refused(string resources, string error) =>
+        Assert.Contains(Read(resources, Nodes).Errors, each => each.ToString().Contains(error, StringComparison.Ordinal));
+
     [Fact]
     public void Copies_count_towards_the_maximum_number_of_resources()
     {

@@ -47,6 +47,23 @@ public class ProbeTests
         Assert.Equal([probe], tracker.FailedProbes);
     }
 
+    [Theory]
+    [InlineData(true, 2)]
+    [InlineData(false, 1)]
+    public void First_failure_of_a_required_probe_counts_at_once_only_where_its_resource_does_not_run(bool isInService, int failures)
+    {
+        var tracker = new ProbeFailureTracker(_ => isInService);
+        var probe = new Failover.ResourceProbe(["a"]) { Weight = Failover.ResourceProbe.RequiredWeight, Fall = 2 }.ToString();
+
+        for (var count = 0; count < failures; count++)
+        {
+            Assert.DoesNotContain(probe, tracker.FailedProbes);
+            tracker.ApplyProbeResults([(probe, true)]);
+        }
+
+        Assert.Equal([probe], tracker.FailedProbes);
+    }
+
     [Fact]
     public async Task Probe_result_is_unknown_if_the_keeper_is_missing_or_disconnects()
     {

@@ -65,7 +65,7 @@ internal sealed class Comparison(ITestOutputHelper output) : IDisposable
     /// <summary>Waits until a host that has booted takes part.</summary>
     private void WaitUntilJoined(ObservedPair pair, string host)
     {
-        var test = pair == Import ? "mbr quorum status --json | jq -e '.quorum.votes == 2'"
+        var test = pair == Import ? """grep -qF '"quorate":true,"votes":2,' <<<"$(mbr quorum status --json | jq -c .)" """
             : _unit == "heartbeat" ? "cl_status nodestatus n1 | grep active && cl_status nodestatus n2 | grep active"
             : $"systemctl is-active {_unit}";
         pair.Lab.Run(host, $"until {test}; do ((SECONDS < 120)); sleep 0.5; done");
