@@ -77,6 +77,9 @@ public static class ProtocolFeatures
     /// <summary>All members take part in the dry run of a configuration change, and report which resources they could not start.</summary>
     public const uint CheckedChanges = ProtocolVersions.V6;
 
+    /// <summary>The configuration can have settings that release 0.1.0 cannot read, such as receivers of alerts.</summary>
+    public const uint NewSettings = ProtocolVersions.V6;
+
     /// <summary>A required probe excludes a node while it fails there.</summary>
     public const uint RequiredProbes = ProtocolVersions.V6;
 }

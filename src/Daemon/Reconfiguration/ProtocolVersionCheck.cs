@@ -24,11 +24,11 @@ internal static class ProtocolVersionCheck
     /// <param name="loaded">The file as it was last loaded. A feature that it uses already is not refused.</param>
     public static ConfigurationError? Check(
         ClusterConfiguration file, ClusterConfiguration loaded, QuorumState quorum, Func<NodeId, string> nameOf) =>
-        quorum is { ProtocolVersion: < ProtocolVersions.V6, NodesBlockingUpgrade.Count: > 0 }
+        quorum is { ProtocolVersion: < ProtocolFeatures.NewSettings, NodesBlockingUpgrade.Count: > 0 }
         && Features.Where(find => find(loaded) is null).Select(find => find(file)).OfType<string>().FirstOrDefault() is { } path
             ? new ConfigurationError(
                 file.FilePath, 0, 0, path,
-                $"needs cluster protocol version {ProtocolVersions.V6}. First upgrade or start "
+                $"needs cluster protocol version {ProtocolFeatures.NewSettings}. First upgrade or start "
                 + $"{NameListFormatter.Join([.. quorum.NodesBlockingUpgrade.Select(nameOf)])}.")
             : null;
 

@@ -28,6 +28,13 @@ internal static class AddressSets
             member.Wish = member.Wish with { LeavingMember = leaving.Instance };
     }
 
+    /// <summary>For a member that is no address: returns the head of its set if the node has given up all addresses, or null.</summary>
+    public static InstanceEntry? FindLostHead(InstanceCatalog catalog, InstanceEntry entry, NodeId node) =>
+        !entry.Spec.Capabilities.IsAddress && catalog.FindSetHead(entry.Instance) is { } head
+        && !ListMembers(catalog, head).Any(member => member.Spec.Capabilities.IsAddress && (member.Holder ?? member.Wish.Target) == node)
+            ? catalog[head]
+            : null;
+
     /// <summary>A member that is no address also waits until one address runs, and those before it have been tried.</summary>
     public static StartWait? FindWait(InstanceCatalog catalog, InstanceEntry entry, NodeId target)
     {

@@ -144,6 +144,7 @@ internal sealed class StopRule(InstanceCatalog catalog)
         if (entry.IsRestartDue(grant))
             yield return new StopVerdict(entry.Activity.IsOutdated(grant) ? StopReason.NewSettings : StopReason.OperatorRestart, entry);
         if ((FindLostSupport(entry, grant.Node) ?? FindDepartureOfSet(entry, grant.Node)) is { } lost) yield return lost;
+        if (AddressSets.FindLostHead(catalog, entry, grant.Node) is { } head) yield return new StopVerdict(StopReason.SupportLost, head);
         if (blocksMount) yield return new StopVerdict(StopReason.StartedBeforeMount, entry);
     }
 

@@ -58,7 +58,9 @@ internal sealed class KeepalivedHookReader(KeepalivedCommandReader commands, Kee
             || commands.Read(line, kind, name, "MASTER", priority.ToString(CultureInfo.InvariantCulture)) is not { } started)
             return null;
         ReportStandbyBehavior(line);
-        notes.Add(line.CreateNote(ImportNoteSeverity.Difference, "it is called with BACKUP also where keepalived passed FAULT or STOP"));
+        notes.Add(line.CreateNote(
+            ImportNoteSeverity.Difference,
+            "it is called with BACKUP also where keepalived passed FAULT or STOP, and with the first file's priority on all nodes"));
         return new VirtualIpHook(line.Origin, started, [.. started[..^2], "BACKUP", started[^1]]);
     }
 

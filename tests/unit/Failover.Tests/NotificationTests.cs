@@ -4,6 +4,23 @@ namespace Membership.Failover.Tests;
 public sealed class NotificationTests
 {
     [Fact]
+    public void Node_that_has_lost_all_addresses_is_notified_although_no_other_can_take_them()
+    {
+        var cluster = FailoverTestCluster.CreateFormed(1, "web type=ip; web2 type=ip same=web; state notifies same=web");
+
+        cluster[1].FailResource("web");
+        cluster.RunForSeconds(30);
+        Assert.Equal(ResourceState.Running, cluster.StatusOf("state").State);
+        cluster[1].FailResource("web2");
+        cluster.RunForSeconds(30);
+        Assert.Equal(["1 stops state"], cluster.KeeperActionLog.Where(static line => line.EndsWith("state", StringComparison.Ordinal)));
+        cluster[1].FailingResources.Clear();
+        cluster.RunForSeconds(61);
+
+        Assert.Equal(ResourceState.Running, cluster.StatusOf("state").State);
+    }
+
+    [Fact]
     public void Notifications_of_a_stop_follow_the_last_address_in_the_order_of_the_file()
     {
         var cluster = FailoverTestCluster.CreateFormed(

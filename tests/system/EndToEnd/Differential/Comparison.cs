@@ -31,14 +31,14 @@ internal sealed class Comparison(ITestOutputHelper output) : IDisposable
             foreach (var (path, text) in getFiles(host))
             {
                 Original.Lab.WriteFile(host, path, text);
-                Import.Lab.WriteFile("n1", $"/root/{host}{path}", text);
+                Import.Lab.WriteFile("n1", $"/srv/{host}{path}", text);
                 Original.Lab.Run(host, $"chmod 600 {path}");
-                Import.Lab.Run("n1", $"chmod 600 /root/{host}{path}");
+                Import.Lab.Run("n1", $"chmod 600 /srv/{host}{path}");
             }
         }
 
         var notes = Import.Lab.Run("n1", $"""
-            mbr config import {getSource("/root/n1")} {getSource("/root/n2")} --nodes n1=10.0.0.1,n2=10.0.0.2 --out /etc/membership 2>&1 |
+            mbr config import {getSource("/srv/n1")} {getSource("/srv/n2")} --nodes n1=10.0.0.1,n2=10.0.0.2 --out /etc/membership 2>&1 |
                 tr -s ' \n' ' '
             scp -p /etc/membership/* n2:/etc/membership/
             """);

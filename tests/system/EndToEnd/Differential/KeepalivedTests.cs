@@ -46,7 +46,7 @@ public sealed class KeepalivedTests(ITestOutputHelper output)
     public async Task Unicast_pair_without_preemption_and_with_a_generic_notify_script()
     {
         using var both = new Comparison(output);
-        await StartAsync(both, weight: 0, host => $$"""
+        var notes = await StartAsync(both, weight: 0, host => $$"""
                 state BACKUP
                 nopreempt
                 unicast_src_ip 10.0.0.{{(host == "n1" ? 1 : 2)}}
@@ -59,6 +59,7 @@ public sealed class KeepalivedTests(ITestOutputHelper output)
                 notify /usr/local/bin/generic
             """);
 
+        Assert.Contains("FAULT or STOP, and with the first file's priority", notes, StringComparison.Ordinal);
         await both.CompareAsync("the owner's check fails", "n2", static pair => pair.SetFlag("broken-n1", true));
         await both.CompareAsync("the check is repaired", "n2", static pair => pair.SetFlag("broken-n1", false));
         await both.CompareAsync("the owner reboots", "n1", pair => both.Reboot(pair, "n2"));
@@ -88,7 +89,7 @@ public sealed class KeepalivedTests(ITestOutputHelper output)
         await CompareOutagesAsync(both);
     }
 
-    private static async Task StartAsync(Comparison both, int weight, Func<string, string> getInstanceLines)
+    private static async Task<string> StartAsync(Comparison both, int weight, Func<string, string> getInstanceLines)
     {
         var notes = await both.StartAsync(
             "keepalived",
@@ -119,6 +120,7 @@ public sealed class KeepalivedTests(ITestOutputHelper output)
             static root => $"{root}/etc/keepalived/keepalived.conf");
 
         Assert.Contains("for any reason, but no longer when a node starts as the standby", notes, StringComparison.Ordinal);
+        return notes;
     }
 
     /// <summary>The scripts hang through four events, which is longer than a hook with a time limit would last.</summary>

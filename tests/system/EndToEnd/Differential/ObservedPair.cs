@@ -93,8 +93,8 @@ internal sealed class ObservedPair : IDisposable
     public void Dispose() => Lab.Dispose();
 
     /// <summary>
-    /// Applies the two differences that the import's notes name: a script is not called on a node that was a standby already, and one call
-    /// stands for the backup, fault and stop states.
+    /// Applies the differences that the import's notes name: a script is not called on a node that was a standby already, one call stands
+    /// for the backup, fault and stop states, and the priority is the same on all nodes.
     /// </summary>
     private void ReadCalls()
     {
@@ -105,7 +105,7 @@ internal sealed class ObservedPair : IDisposable
             var (script, isActive) = ($"{words[0]} {words[1]}", words.Any(static word => word is "master" or "MASTER" or "start"));
             if (isActive == _isActive.GetValueOrDefault(script)) continue;
             _isActive[script] = isActive;
-            var call = isActive ? string.Join(' ', words[2..^1]) : "released";
+            var call = isActive ? string.Join(' ', words[2..].TakeWhile(static word => !char.IsAsciiDigit(word[0]))) : "released";
             _transitions.Add($"{script} {call} {(words[^1] == "0" ? "without" : "with")} the address");
         }
     }
