@@ -70,7 +70,7 @@ public sealed class RequiredProbeTests
 
         Report(cluster, owner, Fails);
 
-        Assert.Equal((ResourceState.Running, 3 - owner), (cluster.StatusOf("probed").State, cluster.StatusOf("probed").Owner?.Value));
+        Assert.Contains($"probed@{3 - owner} running", cluster.ResourceStatesText, StringComparison.Ordinal);
     }
 
     [Fact]
