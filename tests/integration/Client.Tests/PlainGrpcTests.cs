@@ -58,23 +58,27 @@ public sealed class PlainGrpcTests(DualTransportCluster cluster) : IClassFixture
         Assert.Equal(isReleased, rival.Granted is not null);
     }
 
-    [Fact]
-    public async Task Isolated_daemon_confirms_no_unlock_and_reports_no_lock_as_busy()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Isolated_daemon_confirms_no_unlock_and_reports_no_lock_as_busy(bool hasNoticed)
     {
         await using var own = new Namespaces.LoopbackCluster(nodes: 3);
         await own.StartAllAsync();
         using var channel = UnixChannel.Open(own.GetSocketPath(1));
         var locks = new LockService.LockServiceClient(channel);
         var held = await locks.TryLockAsync(new TryLockRequest { Name = "orders", LeaseMs = LeaseMs, WaitMs = 20_000 });
+        var quorum = new QuorumService.QuorumServiceClient(channel);
+        Task WaitForLossOfQuorumAsync() => Namespaces.Eventually.HoldsAsync(
+            "the loss of quorum", TestTimeout, async () => !(await quorum.GetQuorumAsync(new GetQuorumRequest())).Quorum.Quorate);
 
         own.Kill(2);
         own.Kill(3);
+        if (hasNoticed) await WaitForLossOfQuorumAsync();
 
         Assert.Equal("LOCKS_RESERVED", await GetErrorCodeAsync(locks.UnlockAsync(new UnlockRequest { Session = held.Session })));
         var request = new TryLockRequest { Name = "other", WaitMs = 50 };
-        var quorum = new QuorumService.QuorumServiceClient(channel);
-        await Namespaces.Eventually.HoldsAsync(
-            "the loss of quorum", TestTimeout, async () => !(await quorum.GetQuorumAsync(new GetQuorumRequest())).Quorum.Quorate);
+        await WaitForLossOfQuorumAsync();
         Assert.Equal(LockRefusal.NotQuorate, (await locks.TryLockAsync(request)).Refused.Reason);
         Assert.Equal(LockRefusal.NotQuorate, (await locks.TryLockAsync(new TryLockRequest(request) { LeaseMs = LeaseMs })).Refused.Reason);
     }
