@@ -78,7 +78,10 @@ internal sealed class LeasedLockService(
         if (client.IsReclaimable) client.ThrowIfEnded();
         await ReleaseAsync(client);   // also after a loss, because a revoked lock stays reserved until its lease ends
         var began = time.GetTimestamp();
-        while (await InvokeAsync(loop => loop.Node.Locks.FindLongLease(client.Lease) is not null))
+
+        // A node that has just been cut off applies its own release in the transitional view, although no other node has received it.
+        while (await InvokeAsync(loop => loop.Node.Locks.FindLongLease(client.Lease) is not null
+            || (lossReason is null && loop.Node.Quorum is not { IsQuorate: true, IsSynchronizing: false })))
         {
             if (time.GetElapsedTime(began) >= ReleaseTimeout)
                 throw LockErrors.LocksReserved("the cluster has not confirmed the release; try another node");
