@@ -74,7 +74,7 @@ public sealed record NodeStartOptions(
 /// <remarks>Single-threaded; the daemon, the simulator and the replayer run this same type.</remarks>
 public sealed partial class MembershipNode : IDisposable
 {
-    /// <summary>What is left after this many passes over the layers waits for the next input.</summary>
+    /// <summary>The maximum number of passes over the layers per input. Remaining work is deferred to the next input.</summary>
     private const int SettlePassesMax = 8;
 
     private readonly LinkLayer _links;
