@@ -75,7 +75,7 @@ internal sealed class AddressAssignment(
         interfaces.ListHostAddresses(address).FirstOrDefault(each => each.Interface == (nic.VirtualMacParent ?? nic.Index));
 
     private int Replace(int length) =>
-        interfaces.AddAddress(nic, address, length) is not (0 or Libc.Eexist) and var errno ? errno : RemoveExcept(length);
+        interfaces.AddAddresses([new(nic, address, length)])[0] is not (0 or Libc.Eexist) and var errno ? errno : RemoveExcept(length);
 
     private int RemoveExcept(int? keptLength) => interfaces.ListEntries(nic, address)
         .Where(entry => entry.PrefixLength != keptLength)

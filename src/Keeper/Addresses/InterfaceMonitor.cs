@@ -157,10 +157,6 @@ internal sealed class InterfaceMonitor(InterfaceMemory memory)
         Query(table => table.FindPrefixLength(nic.Index, address))
         ?? throw new ResourceException($"{address} is not in any subnet of {nic.Name}; add a prefix length, for example {address}/24");
 
-    /// <summary>Adds an address to an interface. Returns 0 or an errno.</summary>
-    public int AddAddress(HostInterface nic, IPAddress address, int prefixLength) =>
-        SendRequest(nic, address, nic.BuildAddRequest(address, prefixLength));
-
     /// <summary>Adds addresses in few system calls. Returns 0 or an errno for each.</summary>
     public List<int> AddAddresses(IReadOnlyList<AddressAddition> additions)
     {
@@ -181,7 +177,7 @@ internal sealed class InterfaceMonitor(InterfaceMemory memory)
     }
 
     /// <summary>
-    /// Updates an existing address to have the settings that <see cref="AddAddress"/> would give it. Returns 0 or an errno.
+    /// Updates an existing address to have the settings that <see cref="AddAddresses"/> would give it. Returns 0 or an errno.
     /// </summary>
     public int UpdateAddress(HostInterface nic, IPAddress address, int prefixLength) =>
         SendRequest(nic, address, nic.BuildUpdateRequest(address, prefixLength));

@@ -6,7 +6,7 @@ namespace Membership.Keeper.Resources;
 /// <summary>The resource type <c>hook</c>.</summary>
 internal sealed class HookType(KeeperServices services) : IResourceType
 {
-    private readonly HookOutputs _outputs = new(services.Directory, services.Time);
+    private readonly HookOutputs _outputs = new(new OutputFolders(services.Directory, services.Time));
 
     public ResourceDescriptor Descriptor => ResourceDescriptor.For<HookSettings>();
 

@@ -9,8 +9,7 @@ namespace Membership.Keeper.Resources;
 /// <summary>Has the right type create the resource object for a run, and adds the output pipes and the health check.</summary>
 internal sealed class ResourceFactory(KeeperServices services, IReadOnlyList<IResourceType> types)
 {
-    private readonly string _logDirectory = Path.Combine(services.Directory, "log");
-    private readonly string _pipeDirectory = Path.Combine(services.Directory, "output");
+    private readonly OutputFolders _folders = new(services.Directory, services.Time);
     private readonly List<ServiceOutput> _abandonedOutput = [];
 
     /// <summary>Creates the resource object for a run, without changing anything on the node.</summary>
@@ -53,7 +52,7 @@ internal sealed class ResourceFactory(KeeperServices services, IReadOnlyList<IRe
     /// <summary>Keeps reading the output of resources that an earlier keeper left running, which would otherwise block on it.</summary>
     private void DrainAbandonedOutput(IReadOnlyList<StoredRun> held)
     {
-        foreach (var path in Directory.Exists(_pipeDirectory) ? Directory.GetFiles(_pipeDirectory) : [])
+        foreach (var path in _folders.ListPipes())
         {
             if (!ulong.TryParse(Path.GetFileName(path), CultureInfo.InvariantCulture, out var number)
                 || held.Any(each => each.StartNumber == number))
@@ -92,31 +91,8 @@ internal sealed class ResourceFactory(KeeperServices services, IReadOnlyList<IRe
     /// </summary>
     private string GetMarkerVariable(StoredRun record) => $"MEMBERSHIP_HOLD={record.StartNumber}@{services.Directory}";
 
-    private ResourceOutputPipe OpenOutput(StoredRun record)
-    {
-        CreateOutputDirectories(_logDirectory, _pipeDirectory);
-        return new ResourceOutputPipe(
-            Path.Combine(_pipeDirectory, $"{record.StartNumber}"),
-            new RotatingResourceLog(Path.Combine(_logDirectory, $"{record.Name}.log"), services.Time));
-    }
+    private ResourceOutputPipe OpenOutput(StoredRun record) => _folders.OpenLogged($"{record.StartNumber}", record.Name);
 
-    private CommandOutputPipe OpenCommandOutput(StoredRun record, string purpose)
-    {
-        CreateOutputDirectories(_logDirectory, _pipeDirectory);
-        return new CommandOutputPipe(Path.Combine(_pipeDirectory, $"{record.StartNumber}.{purpose}"));
-    }
-
-    /// <exception cref="ResourceException">A directory cannot be created.</exception>
-    internal static void CreateOutputDirectories(string logs, string pipes)
-    {
-        try
-        {
-            Directory.CreateDirectory(logs);
-            Directory.CreateDirectory(pipes);
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            throw new ResourceException($"cannot capture the resource's output: {e.Message}");
-        }
-    }
+    private CommandOutputPipe OpenCommandOutput(StoredRun record, string purpose) =>
+        _folders.OpenForCommand($"{record.StartNumber}.{purpose}");
 }
