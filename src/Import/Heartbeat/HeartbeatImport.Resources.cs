@@ -74,6 +74,9 @@ internal sealed partial class HeartbeatImport
             ReportInformation(
                 new ImportSourceLine(_host.PathOf(HeartbeatNodeFiles.ResourcesFile), 0, ""),
                 "the file defines no resources; the cluster only tracks membership");
+        if (resources.Find(static resource => resource.Type == "ip") is { SourceLines: [.., var addressLine] })
+            ReportDifference(
+                addressLine, "a group stops or moves when the interface of its address loses carrier, which heartbeat ignored");
         if (resources.Exists(static resource => resource.Settings.Contains(("split", "serve-both"))))
             ReportInformation(
                 resources[0].SourceLines[^1],

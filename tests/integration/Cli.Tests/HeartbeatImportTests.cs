@@ -91,6 +91,7 @@ public sealed class HeartbeatImportTests : IDisposable
             """, text, StringComparison.Ordinal);
         Assert.Contains("# ha.cf 6: udpport 694: links use UDP and TCP port 5405", text, StringComparison.Ordinal);
         Assert.Contains("both nodes run the resources (split brain), as with heartbeat", run.Error, StringComparison.Ordinal);
+        Assert.Contains("haresources:1: changed: a group stops or moves when the interface", run.Error, StringComparison.Ordinal);
         Assert.DoesNotContain("geheim", run.Output + run.Error + text, StringComparison.Ordinal);
     }
 
