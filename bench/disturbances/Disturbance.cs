@@ -21,6 +21,8 @@ internal sealed record Disturbance(string Name, Func<FailoverTestBed, Cancellati
         .. Seconds.Select(static seconds =>
             new Disturbance($"pause-{seconds}", (bed, token) => PauseAsync(bed, seconds, token)) { HitsOwner = true, PauseSeconds = seconds }),
         new("stop", static (_, _) => Task.CompletedTask) { HitsOwner = true, StopsOwner = true },
+        new("cable-2.5", static (bed, token) => DropAsync(bed, Silence(1), 2.5, token)) { HitsOwner = true, IsForPairs = true },
+        new("power-off", PowerOffAsync) { HitsOwner = true, IsForPairs = true },
         new("congested", CongestAsync),
         new("two-failures", FailTwiceAsync) { Machines = 5 },
         new("one-way", static (bed, token) => DropAsync(bed, ["iifname \"v1l0\" oifname \"v2l0\" drop"], 10, token)) { Links = 2 },
@@ -35,6 +37,9 @@ internal sealed record Disturbance(string Name, Func<FailoverTestBed, Cancellati
 
     /// <summary>The owner's cluster software is stopped in order, so all its services move.</summary>
     public bool StopsOwner { get; init; }
+
+    /// <summary>The row compares a pair with its import, and does not apply to the other systems.</summary>
+    public bool IsForPairs { get; init; }
 
     /// <summary>The time for which the disturbance itself keeps the owner's processes from running.</summary>
     public int PauseSeconds { get; init; }
@@ -51,6 +56,12 @@ internal sealed record Disturbance(string Name, Func<FailoverTestBed, Cancellati
     private static void AddRules(FailoverTestBed bed, string[] rules) => bed.RunNftOnSwitch(
         "add table bridge faults; add chain bridge faults cut { type filter hook forward priority 0; }; "
         + string.Join("; ", rules.Select(static rule => $"add rule bridge faults cut ether type ip {rule}")));
+
+    private static Task PowerOffAsync(FailoverTestBed bed, CancellationToken cancellationToken)
+    {
+        bed.Machines[0].PowerOff();
+        return Task.CompletedTask;
+    }
 
     /// <summary>A paused machine does not answer ARP or pings, so its port drops those too.</summary>
     private static async Task PauseAsync(FailoverTestBed bed, int seconds, CancellationToken cancellationToken)

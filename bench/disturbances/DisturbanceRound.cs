@@ -41,6 +41,8 @@ internal static class DisturbanceRound
                 "the services to run on n1", TimeSpan.FromSeconds(90), () => IsReady(system, bed, services), cancellationToken,
                 FailoverTestBed.SlowPollInterval);
 
+            // The first readiness falls at a fixed point between two advertisements, which would favour one system.
+            await Task.Delay(TimeSpan.FromSeconds(Random.Shared.NextDouble()), cancellationToken);
             var (since, timestamp) = (ServiceLog.Now, Stopwatch.GetTimestamp());
             var fencings = await CutPowerOnOrderAsync(bed, DisturbAsync(bed));
             var answers = bed.IpMonitor.GetResultsSince(timestamp);

@@ -35,7 +35,7 @@ internal abstract record DisturbedSystem(string Name, params (string File, strin
     /// <summary>Stops the system on a machine in order.</summary>
     public abstract void Stop(EmulatedMachine machine);
 
-    public bool Supports(Disturbance row) => (row.Links == 1 || IsClusterManager) && (row.HitsOwner || !IsPair);
+    public bool Supports(Disturbance row) => (row.Links == 1 || IsClusterManager) && (IsPair ? row.HitsOwner : !row.IsForPairs);
 
     protected static void RunMbr(EmulatedMachine machine, string command) =>
         machine.RunShellCommand($"'{BuildExecutables.Current.CliPath}' {command} --socket '{machine.DiskDirectory}/api.sock'");
