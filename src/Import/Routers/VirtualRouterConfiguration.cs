@@ -59,7 +59,13 @@ internal sealed record VirtualRouterConfiguration(string Name, string NewKeyReas
         var builder = new RouterResourceBuilder(isTwoNode);
         var preferences = new VirtualIpPreferenceResolver(Hosts, nodes, options.Machine);
         foreach (var group in SplitIntoGroups(routers))
-            builder.AddGroup([.. group.Select(router => Reconcile(router, nodes.Count, notes))], preferences.Resolve(group[0], notes));
+        {
+            List<VirtualRouter> reconciled = [.. group.Select(router => Reconcile(router, nodes.Count, notes))];
+            var preference = preferences.Resolve(group[0], notes);
+            builder.AddGroup(InterfaceTracking.AddCarrierProbes(reconciled, preemptsAtOnce: preference.Failback == "always"), preference);
+        }
+
+        notes.AddRange(InterfaceTracking.DescribeUnwatched(routers, nodes));
         balancers.ForEach(builder.AddBalancer);
         RemoveDuplicateNotes(notes);
         ReportAddressConflicts(routers, nodes, notes);

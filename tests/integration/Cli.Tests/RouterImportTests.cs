@@ -83,7 +83,7 @@ public sealed class RouterImportTests : IDisposable
             "timing: { token: 2605ms }\nquorum: { mode: two-node, wait_for_all: false, start_wait: 3414ms }\n", text,
             StringComparison.Ordinal);
         Assert.Contains("""
-              - { name: "VI_1", type: ip, address: "10.0.0.100/24", interface: "eth1", prefer: ["lb1"], failback: always, probes: [{ command: ["/usr/bin/killall", "-0", "haproxy"], every: 2s, timeout: 2s, fall: 1, rise: 1, required: true }], split: serve-both }
+              - { name: "VI_1", type: ip, address: "10.0.0.100/24", interface: "eth1", prefer: ["lb1"], failback: always, probes: [{ command: ["/usr/bin/killall", "-0", "haproxy"], every: 2s, timeout: 2s, fall: 1, rise: 1, required: true }, { command: ["/bin/grep", "-q", "1", "/sys/class/net/eth1/carrier"], every: 1s, timeout: 5s, fall: 1, rise: 1, required: true }, { command: ["/bin/grep", "-q", "1", "/sys/class/net/eth0/carrier"], every: 1s, timeout: 5s, fall: 1, rise: 1, required: true }], split: serve-both }
             """, text, StringComparison.Ordinal);
         Assert.Contains("""
             , type: ip, address: "10.0.0.101/32", interface: "eth0", same_node_as: "VI_1", split: serve-both }

@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using Membership.Import;
 
 namespace Membership.Cli.Tests;
@@ -37,6 +38,26 @@ public sealed class TrackScriptImportTests : IDisposable
 
         Assert.Matches("""name: "V".*/etc/b.*required.*/etc/a.*required.*/etc/c.*required""", text);
         Assert.Matches("""name: "W".*same_node_as: "V", split""", text);
+    }
+
+    [Theory]
+    [InlineData("state MASTER", "eth0", "")]
+    [InlineData("state BACKUP\nnopreempt", "eth0", "eth0")]
+    [InlineData("state MASTER", "eth1", "eth0 eth1")]
+    public async Task Carrier_is_probed_without_preemption_and_in_a_group_on_two_networks(string state, string second, string probed)
+    {
+        string Instance(string name, string nic, int id) => $"vrrp_instance {name} {{\n{state}\ninterface {nic}\nvirtual_router_id {id}\n"
+            + $"priority 150\nvirtual_ipaddress {{\n10.0.{nic[^1]}.{id}/24\n}}\n}}\n";
+        var file = "vrrp_sync_group G {\ngroup { V W }\n}\n" + Instance("V", "eth0", 100) + Instance("W", second, 101);
+        await File.WriteAllTextAsync(_scratch["a.conf"], file);
+        await File.WriteAllTextAsync(_scratch["b.conf"], file.Replace("priority 150", "priority 100", StringComparison.Ordinal));
+
+        var import = await RunAsync("import", _scratch["a.conf"], _scratch["b.conf"], "--nodes", "a=10.0.0.1,b=10.0.0.2");
+
+        var probes = Regex.Matches(import.Output, "/sys/class/net/(eth.)/carrier[^}]*required: true");
+        Assert.Equal(probed, string.Join(' ', probes.Select(static each => each.Groups[1].Value)));
+        Assert.Equal(second == "eth1", import.Error.Contains("eth1: unless the cluster's only link", StringComparison.Ordinal));
+        Assert.DoesNotContain("eth0: unless", import.Error, StringComparison.Ordinal);
     }
 
     [Fact]

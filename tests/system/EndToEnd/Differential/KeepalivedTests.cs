@@ -67,6 +67,8 @@ public sealed class KeepalivedTests(ITestOutputHelper output)
         await both.CompareAsync("the power returns", "n2", pair => both.PowerOn(pair, "n1"));
         await both.CompareAsync("the owner's cable is pulled", "n1", static pair => pair.Lab.PullCable("n2"));
         await both.CompareAsync("the cable is plugged in", "n1", static pair => pair.Lab.PlugCable("n2"));
+        await both.CompareAsync("the cable of the higher priority is pulled", "n2", static pair => pair.Lab.PullCable("n1"));
+        await both.CompareAsync("that cable is plugged in", "n2", static pair => pair.Lab.PlugCable("n1"));
     }
 
     [LabFact]
