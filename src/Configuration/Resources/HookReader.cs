@@ -25,7 +25,7 @@ internal sealed class HookReader() : ResourceReader(Table)
         new("wait", Flag)
         {
             Meaning = "`false` only starts the commands, like keepalived's notify scripts: nothing waits for them, nothing kills them, and "
-                + "their output is discarded.",
+                + "their output is discarded. An edit of them and a brief outage run neither.",
             Default = true,
         },
         SharedKeys.Environment,

@@ -90,7 +90,8 @@ internal sealed class LapsePlanner
         var mustStop = !isKept && (_grace == TimeSpan.Zero || _sharingLocks.Contains(instance)
             || ListSupports(instance).Any(support => ChooseAction(support) == LeaseExpiryAction.Stop));
         var keepsRunning = isKept || spec.CopyOf is not null || spec.Exclusive || _exclusiveGroups.Contains(instance.FindHead())
-            || (spec.IsPrimaryRole && type.KeepsInSyncSet) || FindOwnGrace(instance) is not null;
+            || (spec.IsPrimaryRole && type.KeepsInSyncSet) || FindOwnGrace(instance) is not null
+            || spec.IsNotification;   // It holds nothing, and reports the removal of an address, not its silence.
         return _actions[instance] =
             mustStop || type.RunsInClient ? LeaseExpiryAction.Stop
             : type.IsSilencedByKernel ? LeaseExpiryAction.Silence

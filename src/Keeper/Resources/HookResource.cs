@@ -21,7 +21,7 @@ internal sealed class HookResource(RunContext run, ChildProcesses children, Hook
     private static readonly TimeSpan StoppedCommandTimeoutMin = TimeSpan.FromSeconds(10);
 
     private readonly TaskCompletionSource<string> _ended = new();
-    private readonly HookSettings _settings = HookSettings.Parse(run.Record.Settings);
+    private HookSettings _settings = HookSettings.Parse(run.Record.Settings);
     private bool _isStarted;
     private bool _isInterrupted;
 
@@ -46,6 +46,8 @@ internal sealed class HookResource(RunContext run, ChildProcesses children, Hook
     public Task<HealthCheckResult> CheckHealthAsync(CancellationToken cancellationToken) => Task.FromResult(HealthCheckResult.Healthy);
 
     public bool HasPrerequisites => true;
+
+    public void SetChecks(string json) => _settings = HookSettings.Parse(json);
 
     public async Task StopAsync(TimeSpan timeout)
     {

@@ -8,8 +8,11 @@ internal sealed class HookDescriptor() : ResourceDescriptor<HookSettings>("hook"
 
     public override bool IsNotification(string settings) => SettingsJson.TryRead<HookSettings>(settings) is { IsDetached: true };
 
+    /// <remarks>A notification takes new commands too. A restart would report a release, and its two commands would race.</remarks>
     protected override HookSettings WithChecksOf(HookSettings settings, HookSettings? source) => settings with
     {
+        Started = settings.IsDetached ? source?.Started : settings.Started,
+        Stopped = settings.IsDetached ? source?.Stopped : settings.Stopped,
         StartTimeoutMs = source?.StartTimeoutMs,
         Health = source?.Health,
     };

@@ -1,3 +1,4 @@
+using Membership.KeeperContract;
 using Membership.Namespaces;
 
 namespace Membership.Keeper.Tests;
@@ -115,6 +116,23 @@ public class HookTests
         await File.WriteAllTextAsync(flag, "");
 
         await keeper.WaitForLogAsync("/bin/sh exited with code 3");
+        await keeper.WaitForLogAsync("/bin/sh exited with code 4");
+    }
+
+    [Fact]
+    public async Task Running_notification_takes_new_commands_for_its_next_transition()
+    {
+        await using var keeper = await KeeperHarness.StartAsync();
+        await using var daemon = await keeper.ConnectDaemonAsync();
+        static string Settings(int code) => $$"""{"stopped":["/bin/sh","-c","exit {{code}}"],"is_detached":true}""";
+        await daemon.StartResourceAsync("web", 1, Settings(3), type: "hook");
+        await daemon.WaitForRunningAsync(1);
+
+        var change = new KeeperCommand.SetChecks(1, new("web", "hook", Settings(4)));
+        Assert.True(await daemon.Connection.SendAsync(change, CancellationToken.None));
+        await keeper.WaitForLogAsync("has new checks or timeouts");
+        keeper.GrantLease(TimeSpan.Zero);
+
         await keeper.WaitForLogAsync("/bin/sh exited with code 4");
     }
 }

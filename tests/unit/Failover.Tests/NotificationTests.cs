@@ -1,6 +1,8 @@
+using Membership.KeeperContract;
+
 namespace Membership.Failover.Tests;
 
-/// <summary>Tests the order of hooks with <c>wait: false</c> in a set of addresses.</summary>
+/// <summary>Tests hooks with <c>wait: false</c> in a set of addresses.</summary>
 public sealed class NotificationTests
 {
     [Fact]
@@ -18,6 +20,31 @@ public sealed class NotificationTests
         cluster.RunForSeconds(61);
 
         Assert.Equal(ResourceState.Running, cluster.StatusOf("state").State);
+    }
+
+    [Fact]
+    public void Expiry_of_the_lease_stops_a_notification_only_with_its_address()
+    {
+        var cluster = FailoverTestCluster.CreateFormed(2, "web type=ip prefer=1; state notifies same=web");
+        cluster[1].Failover.RideThrough.SetGrace(TimeSpan.FromSeconds(8));
+        cluster[1].Failover.RideThrough.OnKeeperConnected(canSuspend: true);
+
+        cluster.RunForSeconds(2);
+
+        var (address, hook) = (cluster[1].LapsePolicies["web"], cluster[1].LapsePolicies["state"]);
+        Assert.Equal((LeaseExpiryAction.Run, address.Grace, false), (hook.Action, hook.Grace, hook.Guarded));
+    }
+
+    [Fact]
+    public void New_commands_do_not_restart_a_notification()
+    {
+        var cluster = FailoverTestCluster.CreateFormed(2, "web type=ip prefer=1; state notifies same=web");
+        cluster.KeeperActionLog.Clear();
+
+        cluster.ReloadResources("web type=ip prefer=1; state notifies=other same=web");
+        cluster.RunForSeconds(2);
+
+        Assert.Empty(cluster.KeeperActionLog);
     }
 
     [Fact]
