@@ -5,7 +5,7 @@
 #
 # Layout under .build/ (ignored by git):
 #   current -> gen-N      the newest build; a build never writes into a directory a running program may have open
-#   gen-N/mbr, gen-N/membershipd, gen-N/membership-keeper, gen-N/stamp          the stamp is as old as the start of its build
+#   gen-N/mbr, gen-N/membershipd, gen-N/membership-keeper, gen-N/membership-page, gen-N/stamp    the stamp is as old as the start of its build
 #   launch/               intermediate files, apart from bin/ and obj/ so that `dotnet build` and a launcher never meet
 set -euo pipefail
 
@@ -65,6 +65,7 @@ publish() {
     fi
     dotnet publish "$root/src/Daemon/Membership.Daemon.csproj" "${common[@]}" "${ahead[@]}" -o "$target/membershipd" || return 1
     dotnet publish "$root/src/Keeper/Membership.Keeper.csproj" "${common[@]}" "${ahead[@]}" -o "$target/membership-keeper" || return 1
+    dotnet publish "$root/src/Page/Membership.Page.csproj" "${common[@]}" "${ahead[@]}" -o "$target/membership-page" || return 1
     dotnet publish "$root/src/Cli/Membership.Cli.csproj" "${common[@]}" "${ahead[@]}" -o "$target/mbr" || return 1
 }
 

@@ -37,16 +37,18 @@ fi
 native Cli mbr
 native Keeper membership-keeper
 native Daemon membershipd
+native Page membership-page
 native Corosync membership-corosync
 [[ $out != --programs ]] || exit 0
 
 files=$work/files bridge=$work/bridge-files
 rm -rf "$files" "$bridge" "$work/man" "$work/symbols"
 install -D "$work/mbr/mbr" "$files/usr/bin/mbr"
-for program in membershipd membership-keeper; do install -D "$work/$program/$program" "$files/usr/sbin/$program"; done
+for program in membershipd membership-keeper membership-page; do install -D "$work/$program/$program" "$files/usr/sbin/$program"; done
 install -D src/Keeper/Ocf/Shims/ocf-shim "$files/usr/lib/membership/ocf-shim"
 install -D src/Keeper/Drbd/drbd-fence-peer "$files/usr/lib/membership/drbd-fence-peer"
 install -D -m 644 -t "$files/usr/lib/systemd/system" packaging/systemd/*.service
+install -D -m 644 packaging/systemd/sysusers.conf "$files/usr/lib/sysusers.d/membership.conf"
 install -d "$files/etc/membership"
 install -D -m 644 -t "$files/usr/share/membership" packaging/schema/membership.schema.json
 (cd packaging/ansible && find membership -type f -exec install -D -m 644 {} "$files/usr/share/ansible/roles/{}" \;)
@@ -103,13 +105,14 @@ Description: cluster membership, quorum, failover and locks
  and distributed locks.
  .
  This package contains the cluster daemon (membershipd), the resource executor
- (membership-keeper) and the command-line tool (mbr).'
+ (membership-keeper), the web page (membership-page) and the command-line tool
+ (mbr).'
 package "$bridge" membership-corosync packaging/corosync "membership (= $version), corosync (>= 3.1), libqb100" \
     'Description: run Pacemaker and other corosync clients on Membership
  membership-corosync serves the cpg, quorum, votequorum, cmap and cfg
  interfaces of corosync from a Membership cluster. While this package is
  installed, corosync.service starts it instead of corosync.'
-for program in bin/mbr sbin/membershipd sbin/membership-keeper sbin/membership-corosync; do
+for program in bin/mbr sbin/membershipd sbin/membership-keeper sbin/membership-page sbin/membership-corosync; do
     install -D -m 644 "$work/${program#*/}/${program#*/}.dbg" "$work/symbols/usr/lib/debug/usr/$program.dbg"
 done
 package "$work/symbols" membership-dbgsym "" "membership (= $version)" 'Description: debug symbols for membership'

@@ -29,7 +29,8 @@ membership, quorum, failover of virtual IPs and services, fencing (STONITH)
 and distributed locks.
 
 This package contains the cluster daemon (membershipd), the resource executor
-(membership-keeper) and the command-line tool (mbr).
+(membership-keeper), the web page (membership-page) and the command-line tool
+(mbr).
 
 %package corosync
 Summary: Run Pacemaker and other corosync clients on Membership

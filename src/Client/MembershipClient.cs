@@ -361,6 +361,8 @@ public sealed class MembershipClient : IMembershipClient, IAsyncDisposable
     /// <summary>The raw login service, which <c>mbr</c> uses with <see cref="CallAsync"/>.</summary>
     internal LoginService.LoginServiceClient RawLoginService => new(_calls);
 
+    internal LockService.LockServiceClient RawLockService => new(_calls);
+
     /// <summary>The raw checkpoint service, which <c>mbr</c> uses with <see cref="CallAsync"/>.</summary>
     internal CheckpointService.CheckpointServiceClient RawCheckpointService => new(_calls);
 

@@ -1,13 +1,16 @@
 namespace Membership.Web;
 
-/// <summary>Limits on unauthenticated HTTP requests. The daemon's HTTP endpoint and <c>mbr page</c> both enforce them.</summary>
+/// <summary>Limits on HTTP requests, which anybody can send. <see cref="WebServer"/> enforces them.</summary>
 public static class HttpRequestLimits
 {
     /// <summary>The maximum number of concurrent connections. Further connections are closed immediately.</summary>
-    public const int ConnectionsMax = 64;
+    public const int ConnectionsMax = 1024;
 
-    /// <summary>The maximum number of concurrent HTTPS connections from one address.</summary>
-    public const int ConnectionsPerAddressMax = 16;
+    /// <summary>The maximum number of concurrent connections from one address, which may be a proxy with many viewers.</summary>
+    public const int ConnectionsPerAddressMax = 256;
+
+    /// <summary>The maximum number of connections to the daemon's own endpoint, whose memory is that of the ring.</summary>
+    public const int DaemonConnectionsMax = 256;
 
     /// <summary>The maximum size of a request with a configuration file, which is read only after authentication.</summary>
     public const int BodyBytesMax = 3 << 20;
@@ -24,6 +27,9 @@ public static class HttpRequestLimits
     /// <summary>How long a client may take to send its request line and headers.</summary>
     public static readonly TimeSpan HeadersTimeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>How long a client may take to send a body, or to accept one part of a response.</summary>
+    /// <summary>How long an idle connection stays open. This exceeds the usual interval between two scrapes of the metrics.</summary>
+    public static readonly TimeSpan KeepAliveTimeout = TimeSpan.FromSeconds(75);
+
+    /// <summary>How long a client may take to send a body.</summary>
     public static readonly TimeSpan TransferTimeout = TimeSpan.FromSeconds(20);
 }

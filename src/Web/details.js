@@ -22,6 +22,7 @@ import { may, send } from './session.js';
 /**
  * @typedef {object} Page
  * @property {() => void} draw
+ * @property {() => string} getClusterName
  * @property {(query: string, title: string, effect: string) => void} suppose Shows the what-if result of an action.
  * @property {(separator: string) => string} via The part of a query that names the node on the screen.
  */
@@ -88,7 +89,7 @@ export function drawNotice() {
   if (!notice) return null;
   const { title, offer, text, isBad } = notice;
   const close = () => { closeNotice(); page.draw(); };
-  return h('section', { class: `notice${isBad ? ' bad' : ''}` }, h('h2', {}, offer ? 'Confirm' : isBad ? 'Failed' : 'Action'),
+  return h('section', { class: `notice${isBad ? ' bad' : ''}` }, h('h2', {}, offer ? `Confirm in ${page.getClusterName()}` : isBad ? 'Failed' : 'Action'),
     offer
       ? [h('h3', {}, title), h('p', {}, offer.effect), h('p', {}, h('code', {}, offer.command)),
         button('do it', { class: 'act do', onclick: () => run(offer.query, title) }, offer.label)]

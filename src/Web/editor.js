@@ -1,15 +1,17 @@
 // The configuration view. The browser keeps a draft of the file, which the node edits, tries and applies as the commands do.
 import { $, act, announce, breakable, button, capitalize, fill, h, rich } from './dom.js';
-import { drawForecast } from './forecast.js';
+import { drawFile } from './file.js';
+import { drawForecast, drawLines } from './forecast.js';
 import { drawForm } from './form.js';
-import { send } from './session.js';
+import { send, session } from './session.js';
+import { drawVersions } from './versions.js';
+import { showView } from './views.js';
 
 /** @typedef {import('./form.js').Edit} Edit */
 /** @typedef {import('./form.js').Resource} Resource */
 /** @typedef {{ file: string, base: number, text: string, resources: Resource[], forms: import('./form.js').Form[] }} Draft */
 
 const CONFLICT = 412;
-const SETTINGS_LISTED = 3;
 
 /** @type {Draft | null} */
 let draft = null;
@@ -23,34 +25,24 @@ let forecastState = 'none';
 
 /** Counts the changes of the right panel, so that a late forecast cannot replace newer content. */
 let turn = 0;
-let onViewChange = () => {};
+let getClusterName = () => '';
 
-export const isEditing = () => !$('editor').hidden;
 const isChanged = () => draft !== null && draft.text !== installedText;
 
-/** @param {() => void} viewChanged */
-export function connectEditor(viewChanged) {
-  onViewChange = viewChanged;
-  addEventListener('beforeunload', event => { if (isChanged()) event.preventDefault(); });
+/** @param {() => string} clusterName */
+export function connectEditor(clusterName) {
+  getClusterName = clusterName;
+  addEventListener('beforeunload', event => { if (session && isChanged()) event.preventDefault(); });
 }
 
 export async function openEditor() {
-  showView(true);
+  showView('configuration');
   if (!isChanged()) await load();
 }
-
-export const closeEditor = () => showView(false);
 
 /** Computes the forecast again, because the cluster has changed. */
 export function refreshForecast() {
   if (forecastState === 'shown') tryDraft();
-}
-
-/** @param {boolean} isEditor */
-function showView(isEditor) {
-  $('editor').hidden = !isEditor;
-  document.body.classList.toggle('editing', isEditor);
-  onViewChange();
 }
 
 /** @param {...unknown} content */
@@ -90,11 +82,12 @@ function drawResources() {
   /** @param {Resource} resource */
   const drawRow = resource => h('li', {},
     h('div', {}, h('b', {}, breakable(resource.name)), ` ${resource.type}`,
-      h('div', { class: 'dim' }, h('code', {}, resource.settings.slice(0, SETTINGS_LISTED).map(setting => setting.join(': ')).join(', ')))),
+      h('div', { class: 'dim' }, h('code', {}, resource.summary))),
     button(`change ${resource.name}`, { class: 'act', 'aria-label': `Change ${resource.name}`, onclick: () => openForm(resource) }, 'Change'),
     button(`remove ${resource.name}`, { class: 'act', 'aria-label': `Remove ${resource.name}`, onclick: () => remove(resource) }, 'Remove'));
   drawDraft(
-    h('div', { class: 'acts' }, act('Add a resource', () => openForm(null)), act('Edit the file', openFile), isChanged() && act('Discard the draft', load)),
+    h('div', { class: 'acts' }, act('Add a resource', () => openForm(null)), act('Edit the file', () => openFile()), act('Versions', openVersions),
+      isChanged() && act('Discard the draft', load)),
     draft?.resources.length ? h('ul', { class: 'resources' }, draft.resources.map(drawRow)) : h('p', {}, 'The draft has no resources.'));
 }
 
@@ -105,29 +98,67 @@ function openForm(resource) {
   /** @type {HTMLElement | null} */ ($('draft').querySelector('input, select'))?.focus();
 }
 
-function openFile() {
-  const lineEnd = installedText.includes('\r\n') ? '\r\n' : '\n';   // a text area reports every line break as LF
-  const area = h('textarea', { 'aria-label': 'The configuration file', spellcheck: 'false', wrap: 'off', oninput: takeText });
-  area.value = draft?.text ?? '';
-  function takeText() {
-    if (draft) draft.text = area.value.replaceAll('\n', lineEnd);
+/** @param {number} [line] The line to select. */
+function openFile(line) {
+  const lineEnd = installedText.includes('\r\n') ? '\r\n' : '\n';
+  const file = drawFile(draft?.text ?? '', text => {
+    if (draft) draft.text = text.replaceAll('\n', lineEnd);
     [edits, forecastState] = [null, 'none'];
     showResult(h('p', {}, 'Try the draft to see what it would do.'));
-  }
-  drawDraft(area, h('div', { class: 'acts' }, button('try', { class: 'act main', onclick: tryAndShow }, 'Try'), act('Back to the resources', leaveFile)));
-  area.focus();
+  });
+  drawDraft(file.element, h('div', { class: 'acts' }, button('try', { class: 'act main', onclick: tryAndShow }, 'Try'), act('Back to the resources', leaveFile)));
+  file.focus(line);
 }
+
+async function openVersions() {
+  const answer = await send('config/versions', { method: 'POST' });
+  if (!answer.ok) return showFailure(answer.text);
+  drawDraft(h('h3', {}, 'Versions'), h('div', { class: 'acts' }, act('Back to the resources', drawResources)),
+    drawVersions(JSON.parse(answer.text), showChanges, isChanged() ? null : rollBack));
+}
+
+/**
+ * @param {number} version
+ * @returns {Promise<{ text: string, lines: import('./forecast.js').Line[] | null } | null>} Null after a failure, which is then shown.
+ */
+async function readVersion(version) {
+  const answer = await send(`config/version?number=${version}`, { method: 'POST' });
+  if (answer.ok) return JSON.parse(answer.text);
+  showFailure(answer.text);
+  return null;
+}
+
+/** @param {number} version */
+async function showChanges(version) {
+  const file = await readVersion(version);
+  if (!file) return;
+  forecastState = 'none';
+  showResult(h('h3', {}, `Changes of version ${version}`), file.lines ? drawLines(file.lines) : h('p', {}, 'This node does not have the version before it.'));
+  $('review').focus();
+}
+
+/** @param {number} version */
+async function rollBack(version) {
+  const file = await readVersion(version);
+  if (!file || !await load() || !draft) return;
+  [draft.text, edits] = [file.text, null];
+  await leaveFile();
+  await tryAndShow();
+}
+
+/** @param {string} text */
+const showFailure = text => showResult(h('p', { class: 'error' }, rich(capitalize(text))));
 
 async function leaveFile() {
   const problem = await change();
-  if (problem) showResult(h('p', { class: 'error' }, rich(problem)));
+  if (problem) showFailure(problem);
   else drawResources();
 }
 
 /** @param {Resource} resource */
 async function remove({ name, type }) {
   const problem = await save({ verb: 'remove', name, type, settings: [], unset: [] });
-  if (problem) showResult(h('p', { class: 'error' }, rich(problem)));
+  if (problem) showFailure(problem);
 }
 
 /**
@@ -176,7 +207,8 @@ async function tryDraft() {
   if (!answer.ok) return showProblem(answer);
   const forecast = /** @type {import('./forecast.js').Forecast} */ (JSON.parse(answer.text));
   const canApply = !forecast.errors.length && !forecast.unchanged;
-  showResult(drawForecast(forecast), canApply && button('apply', { class: 'act do', onclick: apply }, `Apply as version ${forecast.version} on all nodes`));
+  showResult(drawForecast(forecast, openFile),
+    canApply && button('apply', { class: 'act do', onclick: apply }, `Apply as version ${forecast.version} on all nodes of ${getClusterName()}`));
 }
 
 async function apply() {
@@ -191,7 +223,7 @@ async function apply() {
   const { result, pending } = JSON.parse(answer.text);
   installedText = draft?.text ?? '';
   await load();
-  showResult(h('p', { class: pending ? 'error' : 'done' }, rich(capitalize(result))), h('div', { class: 'acts' }, act('Show the cluster', closeEditor)));
+  showResult(h('p', { class: pending ? 'error' : 'done' }, rich(capitalize(result))), h('div', { class: 'acts' }, act('Show the cluster', () => showView('cluster'))));
   announce(result);
 }
 

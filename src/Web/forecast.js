@@ -1,7 +1,8 @@
 // What a draft of the configuration would do: its errors, or its changed lines and a picture of the predicted moves.
-import { breakable, capitalize, h, rich } from './dom.js';
+import { act, breakable, capitalize, h, rich } from './dom.js';
 
 /** @typedef {{ id: number, name: string, present: boolean, runs: string[] }} PredictedNode */
+/** @typedef {{ number: number, added: boolean, text: string }} Line */
 /** @typedef {{ name: string, from: number, to: number }} Move */
 
 /**
@@ -9,7 +10,7 @@ import { breakable, capitalize, h, rich } from './dom.js';
  * @property {string[]} errors
  * @property {boolean} unchanged
  * @property {number} version
- * @property {{ number: number, added: boolean, text: string }[]} lines
+ * @property {Line[]} lines
  * @property {string[]} consequences
  * @property {PredictedNode[]} nodes
  * @property {Move[]} moves
@@ -17,16 +18,15 @@ import { breakable, capitalize, h, rich } from './dom.js';
 
 const UNMOVED_SHOWN = 8;
 
-/** @param {Forecast} forecast */
-export function drawForecast({ errors, unchanged, lines, consequences, nodes, moves }) {
-  if (errors.length) return [h('h3', {}, 'The draft cannot be applied'), h('ul', {}, errors.map(error => h('li', { class: 'error' }, rich(locate(error)))))];
+/**
+ * @param {Forecast} forecast
+ * @param {(line: number) => unknown} goToLine
+ */
+export function drawForecast({ errors, unchanged, lines, consequences, nodes, moves }, goToLine) {
+  if (errors.length) return [h('h3', {}, 'The draft cannot be applied'), h('ul', {}, errors.map(error => drawError(error, goToLine)))];
   if (unchanged) return h('p', {}, 'The draft equals the active configuration.');
   return [
-    h('h3', {}, 'Changed lines'),
-    lines.length
-      ? h('table', { class: 'diff' }, lines.map(line => h('tr', { class: line.added ? 'added' : 'removed' },
-        h('td', {}, line.number), h('td', {}, line.added ? '+' : '−'), h('td', {}, h('code', {}, line.text)))))
-      : h('p', {}, 'No line of the file changes.'),
+    h('h3', {}, 'Changed lines'), drawLines(lines),
     h('h3', {}, 'Afterwards'),
     nodes.length > 0 && h('div', { class: 'forecast', role: 'group', 'aria-label': 'Predicted placement' }, nodes.map(node => drawNode(node, nodes, moves))),
     nodes.length > 0 && !moves.length && h('p', {}, 'No resource starts, stops or moves.'),
@@ -34,8 +34,21 @@ export function drawForecast({ errors, unchanged, lines, consequences, nodes, mo
   ];
 }
 
-/** @param {string} error Such as `12:3: text`. */
-const locate = error => capitalize(error.replace(/^(\d+)(:\d+)?:? */, 'line $1: '));
+/** @param {Line[]} lines */
+export const drawLines = lines => lines.length
+  ? h('table', { class: 'diff' }, lines.map(line => h('tr', { class: line.added ? 'added' : 'removed' },
+    h('td', {}, line.number), h('td', {}, line.added ? '+' : '−'), h('td', {}, h('code', {}, line.text)))))
+  : h('p', {}, 'No line of the file changes.');
+
+/**
+ * @param {string} error Such as `12:3: text`.
+ * @param {(line: number) => unknown} goToLine
+ */
+function drawError(error, goToLine) {
+  const [place, line] = error.match(/^(\d+)(?::\d+)?:? */) ?? [''];
+  return h('li', { class: 'error' }, rich(capitalize(`${line ? `line ${line}: ` : ''}${error.slice(place.length)}`)),
+    line ? h('div', { class: 'acts' }, act(`Go to line ${line}`, () => goToLine(Number(line)))) : null);
+}
 
 /**
  * @param {PredictedNode} node

@@ -1,13 +1,10 @@
 // The form for one resource. Its fields come from the table of keys, and the daemon checks the values.
 import { act, breakable, button, fill, h, rich } from './dom.js';
 
-/** @typedef {{ key: string, meaning: string, default: string, range: string, required: boolean, list: boolean, choices: string[] }} Field */
+/** @typedef {{ key: string, meaning: string, default: string, range: string, required: boolean, common: boolean, list: boolean, choices: string[] }} Field */
 /** @typedef {{ type: string, summary: string, fields: Field[] }} Form */
-/** @typedef {{ name: string, type: string, settings: [string, string][] }} Resource */
+/** @typedef {{ name: string, type: string, settings: [string, string][], summary: string }} Resource The summary hides passwords. */
 /** @typedef {{ verb: 'add' | 'set' | 'remove', name: string, type: string, settings: string[], unset: string[] }} Edit */
-
-/** The optional keys that are shown without unfolding. */
-const COMMON_KEYS = ['with', 'prefer'];
 
 /**
  * @param {Form[]} forms
@@ -27,12 +24,13 @@ export function drawForm(forms, resources, resource, save, cancel) {
     const form = forms.find(each => each.type === (resource?.type ?? type.value));
     const known = (form?.fields ?? []).map(field => field.key === 'with' ? { ...field, choices: others } : field);
     const unknown = [...written.keys()].filter(key => !known.some(field => field.key === key))
-      .map(key => ({ key, meaning: '', default: '', range: '', required: false, list: false, choices: [] }));
+      .map(key => ({ key, meaning: '', default: '', range: '', required: false, common: false, list: false, choices: [] }));
     /** @param {Field} field */
-    const isProminent = field => field.required || written.has(field.key) || COMMON_KEYS.includes(field.key);
+    const isProminent = field => field.required || field.common || written.has(field.key);
     /** @param {Field} field */
     const draw = field => drawField(field, written.get(field.key) ?? '');
-    fill(fields, form && h('p', { class: 'dim' }, rich(`The resource is ${form.summary}.`)), [...known, ...unknown].filter(isProminent).map(draw),
+    const first = [...known, ...unknown].filter(isProminent).sort((one, other) => Number(other.required) - Number(one.required));
+    fill(fields, form && h('p', { class: 'dim' }, rich(`The resource is ${form.summary}.`)), first.map(draw),
       h('details', {}, h('summary', {}, 'More settings'), known.filter(field => !isProminent(field)).map(draw)));
   }
 

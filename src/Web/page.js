@@ -1,12 +1,18 @@
 // The page for people. It draws what the daemon says and decides nothing: also "what if" is answered by the cluster's own rules.
 // Text from the cluster is only ever set as text, so that no name, reason or last line of a program can become markup.
 import { drawAccount, drawRefusal } from './account.js';
+import { connectApplications, drawApplications } from './applications.js';
 import { closeNotice, connectDetails, drawDetails, drawNotice, drawServerAction, expireDetails, hasNotice, run } from './details.js';
 import { $, breakable, button, clock, fill, findControl, h, plain, put, rich } from './dom.js';
-import { connectEditor, isEditing, refreshForecast } from './editor.js';
+import { connectEditor, refreshForecast } from './editor.js';
+import { drawServices, searchServices } from './services.js';
 import { may, refresh, refusal, request, session, start } from './session.js';
+import { connectViews, showView, view } from './views.js';
 
 const OLD_AFTER_MS = 3000;          // without a beat of the daemon its picture is old
+const POLL_MS = 500;
+const POLL_WAIT_MS = 10_000;        // a request on a dead connection is given up after this time
+const DRAW_AGAIN_MS = 900;          // an unchanged state is drawn only for its clock
 const MOVED_FOR_MS = 10 * 60_000;   // so long a service is marked that has moved
 const COPIED_FOR_MS = 2000;         // how long a copy button shows its result
 const NODE_WIDTH_MIN = 150;
@@ -14,6 +20,9 @@ const NODE_WIDTH_FOR_LONG_NAMES = 230;
 const LONG_NAME_LENGTH = 12;
 const LONG_HEADLINE_LENGTH = 70;
 const LIST_LENGTH_MAX = 48;         // a longer list of names is counted instead, where space is short
+const PARTS_NAMED = 4;              // a service with more resources is named after the first ones
+const SERVICES_PER_NODE = 7;        // a node with more links to the table
+const SERVICES_PER_LOW_NODE = 4;    // the same if the nodes need several rows
 const PROBLEMS_SHOWN = 2;           // further problems are folded, so that the what-if panel stays in view
 const PAST_AFTER_MS = 1500;           // what has just happened is written down by then
 
@@ -29,7 +38,9 @@ let past = null;                    // the cluster after one of them, in place o
 let outlook = null;                 // what the loss of each node would do or, without quorum, its return; null until simulated
 let showsAllProblems = false;
 let wantedVia = null;               // in the demo: the node from which the user chose to view a partition
-let stream = null;                  // aborts the live stream
+let refused = '';                   // why the server does not report the state
+let drawnAt = 0;
+let grouped = null;                 // the services of the last picture, and their rows in the table
 let copied = null;                  // the last use of a copy button: { text, at, result }
 const moved = new Map();            // service -> { from, at }: seen since this page is open
 
@@ -75,14 +86,50 @@ const isOld = () => performance.now() - heard > OLD_AFTER_MS;
 
 // A service is what runs with nothing else, and all that runs with it.
 function services() {
+  if (grouped?.cluster !== cluster) grouped = { cluster, all: groupResources() };
+  return grouped.all;
+}
+
+function groupResources() {
   return cluster.services.filter(each => !cluster.services.some(other => other.name === each.with)).map(first => {
     const parts = [first];
     for (const part of parts) parts.push(...cluster.services.filter(each => each.with === part.name));
     const worst = parts.find(part => ['backup', 'failed', 'blocked', 'unknown'].includes(part.state)) ?? parts.find(part => part.state !== 'running') ?? first;
     const intent = [parts.some(part => part.stopped && !['stopped', 'stopping'].includes(part.state)) && 'stopped', parts.some(part => part.held) && 'held'].filter(Boolean).join(', ');
     const notReady = parts.flatMap(part => (part.not_ready ?? []).map(each => ({ ...each, part: part.name })));
-    return { name: first.name, copy: first.copy, isCopy: Boolean(first.copy_of), parts: parts.map(part => part.name), notReady, intent: intent && ` (${intent})`, label: parts.map(part => part.name).join(' + '), owner: first.owner, state: worst.state, reason: worst.reason, needsOperator: parts.some(part => part.needs_operator), worst: worst.name };
+    const addresses = parts.map(part => part.address?.split('/')[0]).filter(Boolean);
+    const label = parts.length > PARTS_NAMED ? `${parts.slice(0, 2).map(part => part.name).join(' + ')} + ${parts.length - 2} more` : parts.map(part => part.name).join(' + ');
+    const address = addresses.length > 2 ? `${addresses[0]} and ${addresses.length - 1} more` : addresses.join(', ');
+    return { name: first.name, address, words: [...addresses, ...parts.flatMap(part => [part.name, part.type ?? ''])], copy: first.copy, isCopy: Boolean(first.copy_of), parts: parts.map(part => part.name), notReady, intent: intent && ` (${intent})`, label, owner: first.owner, state: worst.state, reason: worst.reason, needsOperator: parts.some(part => part.needs_operator), worst: worst.name };
   });
+}
+
+// 0 is down, 1 needs attention, 2 is stopped and 3 is in order.
+function urgencyOf(service) {
+  if (service.needsOperator || ['failed', 'blocked', 'unknown'].includes(service.state)) return 0;
+  if (['starting', 'stopping'].includes(service.state) || service.intent || service.notReady.length || problemOf(service)) return 1;
+  return service.state === 'running' ? 3 : 2;
+}
+const problemOf = service => cluster.problems.find(problem => problem.level !== 'note' && service.parts.includes(problem.id.split(':')[1]) && !problem.id.startsWith('node-'));
+
+function describeRow(service) {
+  const unready = [...new Set(service.notReady.map(each => nameOf(each.node)))];
+  const remark = service.state !== 'running' && service.reason ? service.reason : problemOf(service)?.text.split('\n')[0]
+    ?? (unready.length ? `not ready: ${few(unready, 'node')}` : service.copy ? describeCopy(service.copy) : '');
+  const state = service.state + service.intent;
+  return { name: service.name, label: service.label, state, node: service.owner ? nameOf(service.owner) : '', address: service.address, remark, urgency: urgencyOf(service), words: [state, ...service.words] };
+}
+
+function drawTable(all) {
+  $('services').classList.toggle('old', isOld());
+  drawServices(view !== 'services' ? null : {
+    rows: grouped.rows ??= all.map(describeRow), nodes: cluster.nodes.map(node => node.name), selected: selected?.startsWith('service/') ? selected.slice('service/'.length) : null, select: name => select(`service/${name}`),
+  });
+}
+
+function showTable(search) {
+  showView('services');
+  searchServices(search);
 }
 
 // ---------- the head: is anybody without service, and may one go on sleeping?
@@ -203,12 +250,12 @@ function drawPicture(all) {
   const hasLongNames = [...cluster.nodes, ...cluster.services].some(each => each.name.length > LONG_NAME_LENGTH);
   const most = Math.max(1, Math.floor($('picture').offsetWidth / (hasLongNames ? NODE_WIDTH_FOR_LONG_NAMES : NODE_WIDTH_MIN)));
   const perRow = Math.ceil(cluster.nodes.length / Math.ceil(cluster.nodes.length / most));
-  const isDense = all.length > cluster.nodes.length * 6;
+  const listed = perRow < cluster.nodes.length ? SERVICES_PER_LOW_NODE : SERVICES_PER_NODE;
   const rows = [];
   for (let at = 0; at < cluster.nodes.length; at += perRow) {
     rows.push(h('div', { class: `row${perRow < cluster.nodes.length ? ' low' : ''}`, '--columns': perRow, '--links': links.length },
       links.map((link, index) => h('div', { class: 'rail', style: { top: `${16 + index * 10}px` } }, h('span', {}, link))),
-      cluster.nodes.slice(at, at + perRow).map((node, index, row) => drawNode(node, all, links, isDense, row[index - 1]))));
+      cluster.nodes.slice(at, at + perRow).map((node, index, row) => drawNode(node, all, links, listed, row[index - 1]))));
   }
   const nowhere = all.filter(service => ownerOf(service) === 0);
   const tray = past?.isBlind ? ['This node had no quorum, so it ran no services. The state of the other nodes at that time is unknown.']
@@ -220,9 +267,15 @@ function drawPicture(all) {
     : all.some(service => service.state !== 'running') && !game ? [icon('warning'), `${all.filter(service => service.state === 'running').length} of ${many(all.length, 'service')} running.`]
     : all.length ? [icon('good'), all.length === 1 ? 'The service is running.' : all.length === 2 ? 'Both services are running.' : `All ${all.length} services are running.`] : ['No services are configured.'];
   $('picture').className = `panel${game ? ' scenario' : past ? ' past' : ''}${isOld() ? ' old' : ''}`;
-  $('picture').replaceChildren(drawBar(), ...rows,
+  $('picture').replaceChildren(drawBar(), ...rows, ...cluster.witness && !past ? [drawWitness(cluster.witness)] : [],
     h('div', { class: 'nowhere' }, tray.map(part => typeof part === 'string' ? h('span', {}, part) : part)),
     h('ul', { class: 'partitions', 'aria-label': 'Partitions' }, !game && !past && partitions().map(drawPartition)));
+}
+
+function drawWitness({ address, votes, connected, granted, reason }) {
+  const state = granted ? `gives this side ${many(votes, 'vote')}` : connected ? 'gives this side no vote' : 'unreachable';
+  return h('div', { class: `arbiter${granted ? '' : ' missing'}` }, icon(granted ? 'here' : 'warning'), h('b', {}, 'Witness'), h('span', { class: 'dim' }, address),
+    h('span', {}, game ? `now: ${state}` : state, !granted && reason ? rich(`: ${reason}`) : null));
 }
 
 function drawPartition(partition) {
@@ -237,7 +290,6 @@ function drawPartition(partition) {
 
 function viewFrom(node) {
   wantedVia = node;
-  stream.abort();
 }
 
 function drawBar() {
@@ -253,7 +305,7 @@ const changeOf = service => game?.then?.changes.find(change => change.name === s
 const idOf = name => cluster.nodes.find(node => node.name === name)?.id ?? 0;
 const ownerOf = service => past ? past.isBlind ? 0 : idOf(past.owners[service.name]) : changeOf(service) ? changeOf(service).to : service.owner;
 
-function drawNode(node, all, links, isDense, neighbour) {
+function drawNode(node, all, links, listed, neighbour) {
   const isLive = !game && !past;
   const cutOff = isLive && isCutOff(node);
   const there = cutOff || isThere(node);
@@ -262,6 +314,9 @@ function drawNode(node, all, links, isDense, neighbour) {
   const unready = isLive && there && hasQuorum ? all.filter(service => service.notReady.some(each => each.node === node.id)) : [];
   const own = all.filter(service => ownerOf(service) === node.id);
   const left = all.filter(service => ownerOf(service) !== node.id && cameFrom(service) === node.name);
+  const rank = service => game || past ? cameFrom(service) ? 0 : 1 : urgencyOf(service) - (cameFrom(service) ? 0.5 : 0);
+  const named = own.length > listed ? own.toSorted((one, other) => rank(one) - rank(other)).slice(0, listed - 1) : own;
+  const more = `and ${own.length - named.length} more`;
   const how = past ? there ? '' : 'was missing' : !there ? game ? 'would be missing' : `${{ 'held-out': 'not admitted', unreachable: { left: 'stopped', ended: 'daemon down' }[node.absence] ?? 'unreachable' }[node.state]} for ${span(ages.since_ms[node.name] ?? 0)}`
     : !hasQuorum ? 'no quorum' : node.standby ? 'standby' : own.length === 0 && all.length ? 'idle' : '';
   return h('div', { class: `node${there ? hasQuorum ? '' : ' silent' : ' missing'}`, 'aria-current': selected === `node/${node.id}` },
@@ -273,8 +328,10 @@ function drawNode(node, all, links, isDense, neighbour) {
       }) : null),
     button(`node ${node.id}`, { class: 'name', onclick: () => select(`node/${node.id}`) },
       icon(there ? hasQuorum ? 'here' : 'bad' : 'warning'), h('b', {}, breakable(node.name)), h('span', { class: 'of' }, many(node.votes, 'vote')), how && h('span', { class: 'how' }, how)),
-    h('ul', { class: isDense ? 'many' : '' }, own.map(service => h('li', {}, drawService(service))),
-      !isDense && left.map(service => h('li', {}, h('span', { class: 'service left' }, h('span', {}, breakable(service.label)), h('small', {}, ownerOf(service) ? `to ${nameOf(ownerOf(service))}` : 'not running'))))),
+    node.addresses?.length > 0 && h('p', { class: 'addresses' }, node.addresses.map(address => h('span', {}, address.replace(/^\[?(.*?)\]?:\d+$/, '$1')))),
+    h('ul', {}, named.map(service => h('li', {}, drawService(service))),
+      named.length < own.length && h('li', { class: 'dim' }, isLive ? button(`more ${node.id}`, { class: 'more', 'aria-label': `All ${own.length} services of ${node.name}`, onclick: () => showTable(node.name) }, more) : more),
+      own.length + left.length <= listed && left.map(service => h('li', {}, h('span', { class: 'service left' }, h('span', {}, breakable(service.label)), h('small', {}, ownerOf(service) ? `to ${nameOf(ownerOf(service))}` : 'not running'))))),
     unready.length > 0 && h('p', { class: 'unready' }, icon('warning'), h('span', {}, breakable(`not ready for ${few(unready.map(service => service.name), 'service')}`))));
 }
 
@@ -300,13 +357,14 @@ function drawService(service) {
   const note = isBad || (service.state !== 'running' || service.intent) && !game && !past ? service.state + service.intent : service.copy && !game && !past ? describeCopy(service.copy) : from && ownerOf(service) ? `from ${from}` : null;
   return button(`service ${service.name}`, {
     class: `service${isBad ? ' bad' : service.state === 'stopped' && !past ? ' stopped' : from ? ' came' : ''}`, title: service.label, 'aria-current': selected === `service/${service.name}`, onclick: () => select(`service/${service.name}`),
-  }, isBad && icon('bad'), h('span', {}, breakable(service.label)), note && h('small', {}, note));
+  }, isBad && icon('bad'), h('span', {}, breakable(service.label)), note && h('small', {}, note), service.address ? h('small', { class: 'address' }, service.address) : null);
 }
 
 // ---------- details, and what if
 
 function drawSide(all) {
-  if (isOld()) return $('side').replaceChildren(h('section', {}, h('h2', {}, 'What to do'), h('p', {}, `Check that membershipd is running on ${cluster.asked}, or run this on another node:`), command('mbr status')));
+  if (isOld()) return $('side').replaceChildren(h('section', {}, h('h2', {}, 'What to do'), h('p', {}, `Check that membershipd is running on ${cluster.asked}, or run this on another node:`), command('mbr status'),
+    session?.user ? h('p', {}, 'If this address has moved to another node, reload the page to accept the certificate of that node.') : null));
   if (past) return $('side').replaceChildren(h('section', {}, h('h2', {}, new Date(past.at).toLocaleString([], { hourCycle: 'h23' })), h('h3', {}, rich(past.text)), past.reason && h('p', {}, rich(past.reason))));
   const [kind, name] = (selected ?? '').split('/');
   const node = kind === 'node' && cluster.nodes.find(each => each.id === Number(name));
@@ -374,8 +432,9 @@ function drawGame() {
       then.changes.length > 20 && h('p', { class: 'dim' }, `And ${then.changes.length - 20} more.`),
       h('p', {}, rich(`Afterwards: ${sentence(then.quorum)} ${then.next}`)),
       then.command
-        ? [command(then.command), may('operate') && cluster.quorum.quorate && button('do it', { class: 'act do', onclick: doIt }, `Apply: ${game.title}`)]
-        : h('p', { class: 'dim' }, 'This is only a simulation. The cluster has not been changed.')]);
+        ? [command(then.command), may('operate') && cluster.quorum.quorate && button('do it', { class: 'act do', onclick: doIt }, `Apply in ${cluster.cluster}: ${game.title}`)]
+        : h('p', { class: 'dim' }, 'This is only a simulation. The cluster has not been changed.')],
+    view === 'services' && h('div', { class: 'acts' }, button('back to now', { class: 'act', onclick: leaveGame }, 'Close')));
 }
 
 // ---------- what if: the daemon answers
@@ -508,23 +567,28 @@ function draw() {
   drawRefusal();
   if (refusal) return;
   if (!cluster) return isOld() && drawSilence();
-  drawAccount(isOld() ? cluster.asked : null);
+  drawnAt = performance.now();
+  if (view !== 'cluster') past = null;
+  drawAccount(cluster.cluster, isOld() ? cluster.asked : null);
   const focus = document.activeElement?.dataset?.name;
   const all = services();
   drawHead(all);
   drawProblems();
   drawBalancers();
-  drawPicture(all);
-  drawSide(all);
+  if (view === 'cluster') drawPicture(all);
+  else $('picture').replaceChildren();
+  drawTable(all);
+  if (view === 'applications') drawApplications();
+  if (view === 'cluster' || view === 'services') drawSide(all);
   document.body.classList.toggle('inspecting', Boolean(selected || game || past || hasNotice()));
   if (focus) findControl(focus)?.focus({ preventScroll: true });
 }
 
 // The page was opened while its daemon was down.
 function drawSilence() {
-  drawAccount('');
+  drawAccount('', '');
   $('head').replaceChildren(icon('unknown'), h('div', { class: 'summary' }, h('h1', {}, 'Connecting to the daemon: no response.'),
-    h('p', {}, 'The cluster state is unknown. Check that membershipd is running on this node, or use another node.')));
+    h('p', {}, 'The cluster state is unknown. Check that membershipd is running on this node, or use another node.'), refused ? h('p', {}, refused) : null));
 }
 
 function takePicture(next) {
@@ -549,35 +613,36 @@ function takePicture(next) {
 
 function take(event) {
   const [, kind, data] = event.match(/^event: (\w+)\ndata: (.*)$/s) ?? [];
+  const wasOld = isOld();
   heard = performance.now();
   if (kind === 'picture') takePicture(JSON.parse(data));
-  else if (kind === 'beat') { ages = JSON.parse(data); if (!game) draw(); }
+  else if (kind === 'beat') { ages = JSON.parse(data); if (!game && (wasOld || heard - drawnAt >= DRAW_AGAIN_MS)) draw(); }
 }
 
-// Not by EventSource, which sends no header.
+// A stream for each tab would use up the six connections that a browser opens to one server.
 async function listen() {
   for (;;) {
-    stream = new AbortController();
     if (!refusal) try {
-      const reader = (await request(wantedVia ? `live?via=${wantedVia}` : 'live', { signal: stream.signal })).body.pipeThrough(new TextDecoderStream()).getReader();
-      let text = '';
-      for (let part = await reader.read(); !part.done; part = await reader.read()) {
-        const events = (text + part.value).split('\n\n');
-        text = events.pop();
-        events.forEach(take);
-      }
+      const query = `seen=${ages.digest ?? ''}${wantedVia ? `&via=${wantedVia}` : ''}${cluster?.via ? `&from=${cluster.via}` : ''}`;
+      const answer = await request(`live?${query}`, { signal: AbortSignal.timeout(POLL_WAIT_MS) });
+      const text = await answer.text();
+      refused = answer.ok ? '' : text.trim();
+      if (answer.ok) text.split('\n\n').filter(Boolean).forEach(take);
     } catch { /* the daemon is gone: the page says so, and asks again */ }
-    if (!stream.signal.aborted) await new Promise(again => setTimeout(again, 1000));
+    await new Promise(again => setTimeout(again, POLL_MS));
   }
 }
-connectDetails({ draw, suppose, via });
-connectEditor(draw);
+const getClusterName = () => cluster?.cluster ?? '';
+connectDetails({ draw, suppose, via, getClusterName });
+connectApplications({ nameOf, via });
+connectEditor(getClusterName);
+connectViews(() => { draw(); showTime(); });
 start(draw).then(listen);
 setInterval(() => { if (isOld()) draw(); }, 1000);
 
 addEventListener('resize', draw);
 document.addEventListener('keydown', event => {
-  if (isEditing()) return;
+  if (view === 'configuration' || view === 'applications') return;
   if (event.key === 'Escape') { if (closeNotice()) draw(); else if (past) leavePast(); else if (game) leaveGame(); else if (selected) select(selected); }
   const step = { ArrowLeft: -1, ArrowRight: 1 }[event.key];
   const names = [...document.querySelectorAll('.name')];

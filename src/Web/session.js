@@ -14,9 +14,12 @@
 
 const TOKEN_KEY = 'membership-session';
 const NODES_KEY = 'membership-nodes';
+const FAREWELL_KEY = 'membership-farewell';
 const LOGIN_PREFIX = '#login=';
+const LOGIN_PATH = 'login';
 const HANDOVER = '#continue';
 const HANDOVER_WAIT_MS = 5000;
+const LOGOUT_WAIT_MS = 10_000;
 const UNAUTHORIZED = 401;
 const localSecret = /^#[0-9a-f]+$/.test(location.hash) ? location.hash.slice(1) : null;
 
@@ -27,6 +30,13 @@ export let session = null;
 export let refusal = null;
 
 let onChange = () => {};
+
+/** Why this tab's previous session has ended. */
+let farewell = sessionStorage.getItem(FAREWELL_KEY) || null;
+sessionStorage.removeItem(FAREWELL_KEY);
+
+/** While the tab logs out or reloads, the refusals of its other requests are expected. */
+let isLeaving = false;
 
 const getSecret = () => localSecret ?? (location.protocol === 'https:' ? localStorage.getItem(TOKEN_KEY) : null);
 
@@ -47,7 +57,9 @@ export const may = role => session?.roles.includes(role) ?? false;
 export async function request(path, options = {}) {
   const secret = getSecret();
   const response = await fetch(path, { headers: secret ? { 'X-Membership-Secret': secret } : {}, ...options });
-  if (response.status === UNAUTHORIZED && secret === getSecret()) refuse(refusal ?? await response.clone().text());
+  if (response.status !== UNAUTHORIZED || path === LOGIN_PATH) return response;
+  const reason = refusal ?? farewell ?? await response.clone().text();
+  if (secret === getSecret() && !isLeaving) refuse(reason);
   return response;
 }
 
@@ -70,7 +82,7 @@ export async function send(path, options) {
 export async function refresh() {
   if (!getSecret()) return;
   const answer = await send('session');
-  if (answer.ok) [session, refusal] = [JSON.parse(answer.text), null];
+  if (answer.ok && !isLeaving) [session, refusal, farewell] = [JSON.parse(answer.text), null, null];
   if (session?.user) localStorage.setItem(NODES_KEY, JSON.stringify(session.nodes));
   onChange();
 }
@@ -82,14 +94,24 @@ export async function refresh() {
 export async function start(changed) {
   onChange = changed;
   addEventListener('hashchange', useLink);
-  addEventListener('storage', event => { if (event.key === TOKEN_KEY) refresh(); });   // a login in another tab
+  addEventListener('storage', event => { if (event.key === TOKEN_KEY) useNewToken(); });   // a login or logout in another tab
   await useLink();
 }
 
+/** @param {string} link A link from `mbr page login`, whose address may be another one than that of this page. */
+export async function logIn(link) {
+  const code = encodeURIComponent(link.trim().split(LOGIN_PREFIX).at(-1) ?? '');
+  const answer = await send(LOGIN_PATH, { method: 'POST', headers: { 'X-Membership-Secret': code } });
+  if (answer.ok) localStorage.setItem(TOKEN_KEY, answer.text);
+  await (answer.ok ? useNewToken() : refresh());
+  if (!answer.ok && !session) refuse(answer.status === UNAUTHORIZED ? 'The link is incomplete.' : answer.text);
+}
+
 export async function logOut() {
-  const answer = await send('logout', { method: 'POST' });
-  localStorage.removeItem(TOKEN_KEY);
-  refuse(answer.ok ? answer.text : 'This browser has forgotten its session, but could not end it. Use `mbr page revoke`.');
+  isLeaving = true;
+  const answer = await send('logout', { method: 'POST', signal: AbortSignal.timeout(LOGOUT_WAIT_MS) });
+  for (const key of [NODES_KEY, TOKEN_KEY]) localStorage.removeItem(key);
+  clearTab(answer.ok ? answer.text : 'This browser has forgotten its session, but could not end it. Use `mbr page revoke`.');
 }
 
 /**
@@ -106,21 +128,36 @@ export function continueAt(url) {
 
 /** @param {string} reason */
 function refuse(reason) {
-  [session, refusal] = [null, reason.trim()];
+  if (session) return clearTab(reason);
+  refusal = reason.trim();
   onChange();
+}
+
+/**
+ * Reloads the page, so that nothing that the session has read remains for the tab's next user.
+ * @param {string} reason
+ */
+function clearTab(reason) {
+  [session, isLeaving] = [null, true];
+  sessionStorage.setItem(FAREWELL_KEY, reason.trim());
+  document.body.hidden = true;
+  location.reload();
+}
+
+/** A tab keeps its draft if the same user has logged in again with the same rights. */
+async function useNewToken() {
+  const describe = () => `${session?.user} ${session?.role} ${session?.configure}`;
+  const before = session && describe();
+  if (before && !getSecret()) return clearTab('');
+  await refresh();
+  if (before && before !== describe() && !isLeaving) clearTab('');
 }
 
 async function useLink() {
   const { hash } = location;
   if (hash === HANDOVER || hash.startsWith(LOGIN_PREFIX)) history.replaceState(null, '', location.pathname);
   if (hash === HANDOVER) await receiveToken();
-  if (hash.startsWith(LOGIN_PREFIX)) {
-    const code = encodeURIComponent(hash.slice(LOGIN_PREFIX.length));
-    const answer = await send('login', { method: 'POST', headers: { 'X-Membership-Secret': code } });
-    if (!answer.ok) return refuse(answer.status === UNAUTHORIZED ? 'The link is incomplete.' : answer.text);
-    localStorage.setItem(TOKEN_KEY, answer.text);
-  }
-  await refresh();
+  await (hash.startsWith(LOGIN_PREFIX) ? logIn(hash) : refresh());
 }
 
 /** @returns {Promise<void>} */

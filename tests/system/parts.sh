@@ -140,8 +140,8 @@ system_shared-state() { run_system_part shared-state '^tests/system/EndToEnd/'; 
 # Host names in links, through DNS outages, wrong answers and changed addresses.
 system_host-names() { run_system_part host-names '^tests/system/EndToEnd/'; }
 
-# The web page in Chromium.
-system_browser() { run_system_part browser '^tests/system/EndToEnd/'; }
+# The web page in Chromium: read-only, in the demo, and through its packaged unit.
+system_browser() { run_lab_part browser; }
 
 # Debian's OCF agents with their real programs.
 system_agents() {

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Runtime.InteropServices;
+using Membership.Cli.Web;
 
 namespace Membership.Cli.Demo;
 
@@ -11,6 +12,9 @@ internal static class DemoCommand
     private const string TourScriptName = "tour";
     private const string FailoverScriptName = "failover";
     private static readonly TimeSpan ReadingPause = TimeSpan.FromSeconds(4);
+
+    /// <summary>A frozen daemon delays each update of the page by this long. It turns grey after three seconds without an update.</summary>
+    private static readonly TimeSpan PageCallTimeout = TimeSpan.FromSeconds(1.5);
 
     /// <summary>Builds the command.</summary>
     public static Command Create(CliHost host)
@@ -70,17 +74,16 @@ internal static class DemoCommand
                 Path.Combine(host.ProgramDirectory, "mbr"), service, host.GetEnvironmentVariable("DOTNET_ROOT"));
         var folder = await DemoFolder.CreateAsync(nodes, addresses, keep, resources);
         var isLive = host.Terminal.SupportsRedraw && !json && script is null;
-        await using var demoPage = hasPage ? new DemoPage(folder, nodes) : null;
-        var page = demoPage?.Server;
-        using IDemoOutput output = isLive ? new DemoScreen(host.Out, host.Terminal, page?.UrlWithToken ?? folder.Path)
+        await using var page = hasPage ? StartPage(host, folder, nodes) : null;
+        var pageUrl = page is null ? null : await page.ReadUrlAsync(shutdown.Token);
+        using IDemoOutput output = isLive ? new DemoScreen(host.Out, host.Terminal, pageUrl ?? folder.Path)
             : json ? new JsonOutput(host.Out)
             : new PlainOutput(host.Out);
         await using var session = new DemoSession(nodes, program, folder, output, host.Time, seed, service);
         using var linkedSource = CancellationTokenSource.CreateLinkedTokenSource(shutdown.Token, session.OutputFailed);
         await session.LogAsync($"starting {nodes} daemons ({program}) in {folder.Path}, random seed {seed}");
         if (service is not null) await session.LogAsync($"demo service URL: http://{service}");
-        if (page is not null) await session.LogAsync($"cluster web page: {page.UrlWithToken}");
-        var pageTask = page?.RunAsync(linkedSource.Token) ?? Task.CompletedTask;
+        if (pageUrl is not null) await session.LogAsync($"cluster web page: {pageUrl}");
         try
         {
             if (script is not null) return await RunScriptAsync(host, script, session, linkedSource.Token);
@@ -101,9 +104,13 @@ internal static class DemoCommand
         finally
         {
             await shutdown.CancelAsync();
-            await pageTask;
         }
     }
+
+    /// <summary>The page reads from all nodes, so it shows both sides of a partition and outlives any one node.</summary>
+    private static PageProcess StartPage(CliHost host, DemoFolder folder, int nodes) => PageProcess.Start(
+        host, PageCallTimeout,
+        ["--local", "0", "--demo", .. Enumerable.Range(1, nodes).SelectMany(node => new[] { "--socket", folder.GetSocketPath(node) })]);
 
     private static async Task<int> RunScriptAsync(CliHost host, string script, DemoSession session, CancellationToken cancellationToken)
     {

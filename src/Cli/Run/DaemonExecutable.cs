@@ -19,16 +19,19 @@ internal static class DaemonExecutable
     {
         if (host.GetEnvironmentVariable("MBR_DAEMON") is { Length: > 0 } configuredPath)
             return File.Exists(configuredPath) ? configuredPath : throw CreateNotFoundError([configuredPath]);
-        List<string> candidates =
-        [
-            Path.Combine(host.ProgramDirectory, Name),
-            Path.GetFullPath(Path.Combine(host.ProgramDirectory, "..", Name, Name)),
-            $"/usr/sbin/{Name}",
-        ];
-        if (FindSourceTree(host.ProgramDirectory) is { } tree)
-            candidates.Add(Path.Combine(tree, Name));
+        var candidates = ListCandidates(host, Name, Name);
         return candidates.Find(File.Exists) ?? throw CreateNotFoundError(candidates);
     }
+
+    /// <summary>Returns the paths at which one of the product's programs may be, in the order of preference.</summary>
+    /// <param name="inSourceTree">Its path in a checkout, which is the last resort.</param>
+    public static List<string> ListCandidates(CliHost host, string name, string inSourceTree) =>
+    [
+        Path.Combine(host.ProgramDirectory, name),
+        Path.GetFullPath(Path.Combine(host.ProgramDirectory, "..", name, name)),
+        $"/usr/sbin/{name}",
+        .. FindSourceTree(host.ProgramDirectory) is { } tree ? [Path.Combine(tree, inSourceTree)] : (string[])[],
+    ];
 
     /// <summary>Runs membershipd, prints its output and returns its exit code.</summary>
     public static async Task<int> RunAsync(CliHost host, IReadOnlyList<string> arguments, CancellationToken cancellationToken)

@@ -24,7 +24,7 @@ internal static partial class ErrorCatalogue
         NotManaged, LocalRootRequired, ProposedConfigurationInvalid, ConfigurationRefused, ConfigurationConflict, ApplyOutcomeUnknown,
         ApplyTimedOut, NoSuchVersion, FileEditedByHand, ChangeNotConfirmed, EditorFailed, RotationStopped,
         MalformedToken, InvitationUnreachable, WrongInvitation, TokenRejected, JoinFailed, InvitationExpired, CannotListenForJoin,
-        HostInUse, SetupFailed, LoginDisabled, PageNotServed, CannotServePage,
+        HostInUse, SetupFailed, LoginDisabled, PageNotServed, CannotServePage, PageServerFailed,
         NoSuchCheckpoint, CheckpointConflict, CheckpointFenced, CheckpointsFull, CheckpointsUnavailable, CheckpointOutcomeUnknown,
         NoSuchState, StateInUse, StateUnreadable, StateListsReplicas,
         NoFreeDemoPort, OtherMember, BadBackup, RestoreRefused, BackupLacksCheckpoints, InternalError,

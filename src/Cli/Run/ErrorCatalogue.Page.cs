@@ -15,6 +15,11 @@ internal static partial class ErrorCatalogue
 
     public static readonly ErrorEntry CannotServePage = new("MB1873", ExitCode.InputOutput,
         "cannot serve the web page at {address}: {detail}",
-        "another program uses the port, or this host does not have the address",
-        "change api.login.listen with mbr config edit");
+        "another program uses the port, or this user may not use it",
+        "choose another --port for mbr page, or change api.login.listen with mbr config edit");
+
+    public static readonly ErrorEntry PageServerFailed = new("MB1874", ExitCode.InputOutput,
+        "cannot run membership-page: {detail}",
+        "this command runs the page server, which is a program of its own",
+        "install membership-page from the same release, next to mbr or in /usr/sbin");
 }

@@ -25,21 +25,23 @@ internal static class PageCommand
         }
             .WithDaemon(host, async (context, parse, cancellationToken) =>
             {
-                await using var daemon = await context.ConnectAsync(cancellationToken);
-                using var page = LocalWebPageServer.StartListening(
-                    new PageDaemonSet([daemon]), OptionValues.RequireInRange(parse, port, 0, 65_535));
-                if (parse.GetValue(configure))
+                List<string> arguments = ["--local", $"{OptionValues.RequireInRange(parse, port, 0, 65_535)}"];
+                await using (var daemon = await context.ConnectAsync(cancellationToken))
                 {
-                    var client = new ConfigurationClient(daemon, context.Timeout, host.Time);
-                    await client.GetInstalledStateAsync(cancellationToken);   // fails if this user or this node cannot apply a change
-                    page.Configuring = context;
+                    if (parse.GetValue(configure))
+                    {
+                        var client = new ConfigurationClient(daemon, context.Timeout, host.Time);
+                        await client.GetInstalledStateAsync(cancellationToken);   // fails if this user or this node cannot apply a change
+                        arguments.Add("--configure");
+                    }
                 }
 
-                context.WriteResult(
-                    () => new PageAddressJson(page.UrlWithToken),
-                    $"Open {page.UrlWithToken}  (Ctrl-C stops the server; anyone with this URL can act with your permissions)");
-                await page.RunAsync(cancellationToken);
-                return ExitCode.Ok;
+                await using var page = PageProcess.Start(context, arguments);
+                return await page.RunAsync(
+                    url => context.WriteResult(
+                        () => new PageAddressJson(url),
+                        $"Open {url}  (Ctrl-C stops the server; anyone with this URL can act with your permissions)"),
+                    cancellationToken);
             });
     }
 }

@@ -9,10 +9,3 @@ namespace Membership.Cli.Web;
 [JsonSerializable(typeof(LoginLinkJson))]
 [JsonSerializable(typeof(LoginSessionsJson))]
 internal sealed partial class WebJsonContext : JsonSerializerContext;
-
-/// <summary>The generated parser for the requests of the page.</summary>
-[JsonSourceGenerationOptions(
-    PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower, RespectNullableAnnotations = true,
-    RespectRequiredConstructorParameters = true)]
-[JsonSerializable(typeof(PageDraft))]
-internal sealed partial class PageRequestJsonContext : JsonSerializerContext;

@@ -9,11 +9,14 @@ public sealed record WrittenResource(string Name, string Type, IReadOnlyList<Key
     /// <summary>Lists the resources of a file, which need not be valid. The list is empty if the text is not YAML.</summary>
     public static IReadOnlyList<WrittenResource> ListAll(string file) => [.. ListItems(file).Select(From)];
 
+    /// <summary>Lists the same resources as <see cref="ListAll"/>, with their passwords hidden.</summary>
+    public static IReadOnlyList<WrittenResource> ListRedacted(string file) => [.. ListItems(file).Select(Redact)];
+
     /// <summary>Returns one resource of a file with its passwords hidden, or null if the file does not have it.</summary>
     public static WrittenResource? FindRedacted(string file, string name) =>
-        ListItems(file).FirstOrDefault(item => item.GetScalarText("name") == name) is { } found
-            ? From((MappingSpan)FileSecrets.Redact(found))
-            : null;
+        ListItems(file).FirstOrDefault(item => item.GetScalarText("name") == name) is { } found ? Redact(found) : null;
+
+    private static WrittenResource Redact(MappingSpan item) => From((MappingSpan)FileSecrets.Redact(item));
 
     private static IEnumerable<MappingSpan> ListItems(string file)
     {

@@ -47,7 +47,7 @@ internal sealed class AccessControl
     public LoginSessions Logins { get; } = new(TimeProvider.System);
 
     /// <summary>Identifies the caller of a call.</summary>
-    public ApiCaller Identify(ServerCallContext context) => ApiCaller.From(context, Logins);
+    public ApiCaller Identify(ServerCallContext context) => ApiCaller.From(context, Logins, _roles.PageUserId);
 
     /// <summary>Returns the name under which the history lists a caller.</summary>
     public string GetUserName(ApiCaller caller) => caller switch
@@ -144,7 +144,8 @@ internal sealed class AccessControl
     private RichError? CheckPermission(RoleAssignments roles, ApiCaller caller, MethodAccess? method, string name, out Role role)
     {
         (role, var because) = roles.ResolveRole(caller);
-        if (method is not null && role >= method.RequiredRole) return null;
+        if (method is not null && (role >= method.RequiredRole || (caller is ApiCaller.PageServer && ApiCaller.PageServer.MayCall(method))))
+            return null;
         var methodName = Printable.Escape(name.TrimStart('/'), 200);
         var needed = method is null ? "none" : RoleText.Format(method.RequiredRole);
         var message = method is null
@@ -161,6 +162,7 @@ internal sealed class AccessControl
     private string DescribeRemedy(ApiCaller caller, Role needed)
     {
         if (_roles.AdmitsAnonymous && caller is ApiCaller.Anonymous) return "Use the daemon's Unix socket for this call.";
+        if (caller is ApiCaller.PageServer) return "This account acts only for the sessions of the web page.";
         if (caller is ApiCaller.Browser browser)
             return browser.AwaitsMembers ? "Try again in a moment." : "Run mbr page login as a user who has that role.";
         var entry = caller switch

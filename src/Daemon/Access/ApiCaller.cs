@@ -49,6 +49,18 @@ internal abstract record ApiCaller
             : Printable.Escape($"{Session.User} (web page, session {Session.Id})", MaxNameLength);
     }
 
+    /// <summary>The page server's account without a session. It has no role, whatever <c>api.roles</c> grants.</summary>
+    public sealed record PageServer : ApiCaller
+    {
+        public const string Account = "membership-page";
+
+        public override string Identity => "the page server without a session";
+
+        /// <summary>Returns true for the two methods that the page server needs before a session exists.</summary>
+        public static bool MayCall(MethodAccess method) =>
+            method.Name is "membership.v1.LoginService/GetLogin" or "membership.v1.LoginService/RedeemLogin";
+    }
+
     /// <summary>A caller with neither Unix peer credentials nor a client certificate.</summary>
     public sealed record Anonymous : ApiCaller
     {
@@ -60,12 +72,17 @@ internal abstract record ApiCaller
     /// <summary>True for root and the daemon's own user on the Unix socket.</summary>
     public bool IsLocalRoot => this is Process { Peer.UserId: var user } && (user == 0 || user == UnixPeer.OwnUserId);
 
-    /// <summary>Identifies the caller of a gRPC call. A call with a session's token never has the rights of the page server.</summary>
-    public static ApiCaller From(ServerCallContext context, LoginSessions logins)
+    /// <summary>True for the callers that may serve the web page: its own account, and root.</summary>
+    public bool MayServePage => this is PageServer || IsLocalRoot;
+
+    /// <summary>Identifies the caller of a gRPC call. A call with a session's token never has the rights of its sender.</summary>
+    /// <param name="pageUser">The user id of <see cref="PageServer.Account"/>, or null if this host lacks that account.</param>
+    public static ApiCaller From(ServerCallContext context, LoginSessions logins, uint? pageUser)
     {
         var sender = From(context);
+        if (sender is Process { IsLocalRoot: false } process && process.Peer.UserId == pageUser) sender = new PageServer();
         return context.GetHttpContext().Request.Headers[LoginHeader.Name] is not { Count: > 0 } token ? sender
-            : sender.IsLocalRoot ? logins.Authenticate(token.ToString())
+            : sender.MayServePage ? logins.Authenticate(token.ToString())
             : Browser.Unknown;
     }
 

@@ -18,8 +18,8 @@ internal static class ApiSocket
         | UnixFileMode.GroupWrite;
 
     /// <summary>
-    /// Returns the file mode of the socket. If api.roles grants roles to users other than root and the daemon's user, everyone may connect
-    /// and the roles restrict the calls.
+    /// Returns the file mode of the socket. If users other than root and the daemon's user need it, everyone may connect and the roles
+    /// restrict the calls.
     /// </summary>
     public static UnixFileMode GetSocketMode(bool allowsOtherUsers) =>
         allowsOtherUsers ? SocketMode | UnixFileMode.OtherRead | UnixFileMode.OtherWrite : SocketMode;

@@ -75,6 +75,10 @@ internal sealed class ClientAccessModule : IDaemonModule
     public TimeSpan? CertificateTimeRemaining =>
         _credentials is null ? null : _credentials.Current.ExpiresAt - _time.GetUtcNow().UtcDateTime;
 
+    /// <summary>True if a user with a role, or the page server's account, must be able to open the API socket.</summary>
+    private bool AdmitsOtherUsers =>
+        AccessControl.Roles.AllowsOtherUsers || AccessControl is { Logins.Settings: not null, Roles.PageUserId: not null };
+
     /// <summary>Loads the roles and certificates and prepares the socket directory.</summary>
     /// <param name="configuration">The cluster configuration.</param>
     /// <param name="self">The local node.</param>
@@ -115,7 +119,7 @@ internal sealed class ClientAccessModule : IDaemonModule
     public GrpcServerSettings CreateServerSettings(GrpcServerOptions options, CallMetrics calls, ILoggerFactory loggers) => new()
     {
         SocketPath = _socketPath,
-        SocketMode = ApiSocket.GetSocketMode(AccessControl.Roles.AllowsOtherUsers),
+        SocketMode = ApiSocket.GetSocketMode(AdmitsOtherUsers),
         SocketRefused = _audit.LogRejectedConnection,
         Tls = _tls,
         Tcp = _plaintextEndpoint,
@@ -169,8 +173,8 @@ internal sealed class ClientAccessModule : IDaemonModule
         var roles = ReadRoles(api);
         AccessControl.ReplaceRoles(roles);
         AccessControl.Logins.Settings = api.Login;
-        foreach (var socket in new[] { _socketPath, _fastPathSocketPath }.Where(File.Exists))
-            File.SetUnixFileMode(socket, ApiSocket.GetSocketMode(roles.AllowsOtherUsers));
+        if (File.Exists(_socketPath)) File.SetUnixFileMode(_socketPath, ApiSocket.GetSocketMode(AdmitsOtherUsers));
+        if (File.Exists(_fastPathSocketPath)) File.SetUnixFileMode(_fastPathSocketPath, ApiSocket.GetSocketMode(roles.AllowsOtherUsers));
         CheckSocketDirectory();
         AccessLog.RolesReloaded(_logger, _configuration.FilePath, api.Roles.Count);
         _tls?.Refresh();
@@ -246,7 +250,7 @@ internal sealed class ClientAccessModule : IDaemonModule
     private void CheckSocketDirectory()
     {
         var directory = Path.GetDirectoryName(_socketPath)!;   // the path is absolute
-        if (AccessControl.Roles.AllowsOtherUsers && (File.GetUnixFileMode(directory) & UnixFileMode.OtherExecute) == 0)
+        if (AdmitsOtherUsers && (File.GetUnixFileMode(directory) & UnixFileMode.OtherExecute) == 0)
             AccessLog.SocketDirectoryInaccessible(_logger, directory);
     }
 

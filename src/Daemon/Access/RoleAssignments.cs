@@ -41,6 +41,9 @@ internal sealed class RoleAssignments
     /// <summary>The local accounts that were used to resolve the grants.</summary>
     public LocalAccounts Accounts { get; }
 
+    /// <summary>The user id of the page server's account, or null if this host lacks it.</summary>
+    public uint? PageUserId => Accounts.FindUserId(ApiCaller.PageServer.Account);
+
     /// <summary>The grants whose user or group does not exist on this host. They match no caller.</summary>
     public List<RoleGrant> UnresolvedGrants { get; } = [];
 
@@ -54,6 +57,7 @@ internal sealed class RoleAssignments
     public RoleDecision ResolveRole(ApiCaller caller)
     {
         if (caller is ApiCaller.Browser browser) return ResolveRole(browser);
+        if (caller is ApiCaller.PageServer) return new RoleDecision(Role.Unspecified, "api.roles does not apply to this account");
         if (AdmitsAnonymous && caller is ApiCaller.Anonymous) return new RoleDecision(Role.App, "the daemon runs with --dev --listen");
         if (caller is ApiCaller.Process { Peer.UserId: var user })
         {

@@ -30,7 +30,15 @@ internal sealed class ConfigurationApi(
 
     public override Task<Proto.ManagedConfiguration> GetManagedConfiguration(
         Proto.GetManagedConfigurationRequest request, ServerCallContext context) =>
-        ServeRootAsync(context, allowsBrowser: true, _ => DescribeAsync(request.IncludeFile, context.CancellationToken));
+        ServeRootAsync(context, allowsBrowser: true, async _ =>
+        {
+            var state = await DescribeAsync(request.IncludeFile, context.CancellationToken);
+            // The page server cannot read the configuration directory.
+            if (request.IncludeFile && state is { Managed: true, FileContent.IsEmpty: true }
+                && access.Identify(context) is ApiCaller.Browser)
+                state.FileContent = ByteString.CopyFrom(await File.ReadAllBytesAsync(state.File, context.CancellationToken));
+            return state;
+        });
 
     public override Task<Proto.GetClusterKeysResponse> GetClusterKeys(Proto.GetClusterKeysRequest request, ServerCallContext context) =>
         ServeRootAsync(context, allowsBrowser: false, _ =>
@@ -38,7 +46,7 @@ internal sealed class ConfigurationApi(
 
     public override Task<Proto.ConfigurationBundleContent> GetConfigurationBundle(
         Proto.GetConfigurationBundleRequest request, ServerCallContext context) =>
-        ServeRootAsync(context, allowsBrowser: false, _ => Task.FromResult(ReadBundle(request)));
+        ServeRootAsync(context, allowsBrowser: !request.IncludeSecrets, _ => Task.FromResult(ReadBundle(request)));
 
     public override Task<Proto.ApplyConfigurationResponse> ApplyConfiguration(
         Proto.ApplyConfigurationRequest request, ServerCallContext context) =>

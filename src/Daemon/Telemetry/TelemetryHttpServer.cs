@@ -2,15 +2,8 @@ using System.Net;
 using System.Text;
 using Membership.Configuration;
 using Membership.Daemon.Configuration;
-using Membership.Grpc.Server;
 using Membership.Web;
-using Microsoft.AspNetCore.Builder;
-using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
-using Microsoft.AspNetCore.Server.Kestrel.Core;
-using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
-using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 
 namespace Membership.Daemon.Telemetry;
@@ -24,18 +17,14 @@ namespace Membership.Daemon.Telemetry;
 /// </remarks>
 internal sealed class TelemetryHttpServer : IAsyncDisposable
 {
-    private static readonly TimeSpan KeepAliveTimeout = TimeSpan.FromSeconds(75);   // Longer than the usual scrape interval.
-
-    private readonly WebApplication _app;
     private readonly HostHeaderAllowList _hostAllowList;
     private readonly bool _showsReasons;
     private readonly Func<HttpContext, Task<bool>>? _fallback;
+    private WebServer? _server;
 
-    private TelemetryHttpServer(
-        WebApplication app, IPEndPoint address, CurrentConfiguration current, Func<HttpContext, Task<bool>>? fallback)
+    private TelemetryHttpServer(IPEndPoint address, CurrentConfiguration current, Func<HttpContext, Task<bool>>? fallback)
     {
         _fallback = fallback;
-        _app = app;
         _hostAllowList = HostHeaderAllowList.Create(current);
         _showsReasons = current.Value.Api.PageDetailLevel == PageDetailLevel.Reasons;
         Address = new Uri($"http://{address}/");
@@ -53,48 +42,14 @@ internal sealed class TelemetryHttpServer : IAsyncDisposable
         ILoggerFactory loggers,
         Func<HttpContext, Task<bool>>? fallback = null)
     {
-        var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
-        builder.Services.AddSingleton(loggers);
-        builder.Services.AddLogging();
-        builder.Services.AddSingleton<IHostLifetime, NoOpHostLifetime>();
-        builder.WebHost.UseKestrel(kestrel => ConfigureKestrel(kestrel, address));
-        builder.Services.Configure<SocketTransportOptions>(static transport => transport.CreateBoundListenSocket = GrpcListeners.BindTcp);
-        var app = builder.Build();
-        try
-        {
-            var server = new TelemetryHttpServer(app, address, current, fallback);
-            app.Run(context => server.HandleRequestAsync(context, source));
-            await app.StartAsync();
-            return server;
-        }
-        catch
-        {
-            await app.DisposeAsync();
-            throw;
-        }
+        var endpoint = new TelemetryHttpServer(address, current, fallback);
+        endpoint._server = await WebServer.StartAsync(
+            new WebListener(address) { ConnectionsMax = HttpRequestLimits.DaemonConnectionsMax, BodyBytesMax = 0 },
+            context => endpoint.HandleRequestAsync(context, source), loggers);
+        return endpoint;
     }
 
-    public async ValueTask DisposeAsync()
-    {
-        using var now = new CancellationTokenSource();
-        await now.CancelAsync();
-        await _app.StopAsync(now.Token);
-        await _app.DisposeAsync();
-    }
-
-    private static void ConfigureKestrel(KestrelServerOptions kestrel, IPEndPoint address)
-    {
-        kestrel.AddServerHeader = false;
-        kestrel.Limits.MaxConcurrentConnections = HttpRequestLimits.ConnectionsMax;
-        kestrel.Limits.MaxConcurrentUpgradedConnections = 0;
-        kestrel.Limits.MaxRequestBodySize = 0;
-        kestrel.Limits.MaxRequestLineSize = HttpRequestLimits.RequestLineBytesMax;
-        kestrel.Limits.MaxRequestHeadersTotalSize = HttpRequestLimits.HeaderBytesMax;
-        kestrel.Limits.MaxRequestHeaderCount = HttpRequestLimits.HeadersMax;
-        kestrel.Limits.RequestHeadersTimeout = HttpRequestLimits.HeadersTimeout;
-        kestrel.Limits.KeepAliveTimeout = KeepAliveTimeout;
-        kestrel.Listen(address, static listen => listen.Protocols = HttpProtocols.Http1);
-    }
+    public ValueTask DisposeAsync() => _server?.DisposeAsync() ?? ValueTask.CompletedTask;
 
     private async Task HandleRequestAsync(HttpContext context, TelemetrySource source)
     {
@@ -158,22 +113,11 @@ internal sealed class TelemetryHttpServer : IAsyncDisposable
         context, check.IsHealthy ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable,
         $"{(check.IsHealthy ? "ok" : "failed")}: {check.Detail}\n");
 
-    private static async Task WriteAsync(HttpContext context, int status, string text, string type = "text/plain; charset=utf-8")
+    private static Task WriteAsync(HttpContext context, int status, string text, string type = "text/plain; charset=utf-8")
     {
-        var bytes = Encoding.UTF8.GetBytes(text);
         context.Response.StatusCode = status;
-        context.Response.ContentType = type;
-        context.Response.ContentLength = bytes.Length;
         context.Response.Headers.CacheControl = "no-store";
         context.Response.Headers.XContentTypeOptions = "nosniff";
-        if (!HttpMethods.IsHead(context.Request.Method)) await context.Response.Body.WriteAsync(bytes, context.RequestAborted);
-    }
-
-    /// <summary>A host lifetime that does nothing, so that the daemon handles process signals instead of ASP.NET Core.</summary>
-    private sealed class NoOpHostLifetime : IHostLifetime
-    {
-        public Task WaitForStartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
-
-        public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+        return context.SendAsync(text, type);
     }
 }

@@ -100,6 +100,7 @@ internal sealed class StatusResponseBuilder(DaemonIdentity identity, ViewProtoMa
         {
             Node = node.Id.Value,
             Name = node.Name,
+            Addresses = { node.Links.Select(static link => $"{link}") },
             State = state.Standing switch
             {
                 NodeMembershipState.Member => Proto.NodeState.Member,

@@ -1,8 +1,11 @@
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
 using Grpc.Core;
 using Membership.Configuration;
 using Membership.Daemon.Access;
 using Membership.Grpc.Errors;
 using Membership.Grpc.Server;
+using Membership.Grpc.Tls;
 using Membership.V1;
 using Microsoft.AspNetCore.Routing;
 
@@ -49,8 +52,9 @@ internal sealed class LoginApi(AccessControl access, LoginAddresses addresses, s
 
     public override Task<RedeemLoginResponse> RedeemLogin(RedeemLoginRequest request, ServerCallContext context)
     {
-        if (!access.Identify(context).IsLocalRoot) throw Deny("only the page server of this node can redeem a link.");
-        var (session, token) = access.Logins.Redeem(request.Code) ?? throw Deny("the link has been used, or has expired.");
+        if (!access.Identify(context).MayServePage) throw Deny("only the page server of this node can redeem a link.");
+        var (session, token) = access.Logins.Redeem(request.Code)
+            ?? throw Deny($"the link has been used, has expired, or was not made on {localNode}, which serves this page.");
         access.LogLogin(session, context.Method);
         return Task.FromResult(new RedeemLoginResponse { Token = token });
     }
@@ -58,10 +62,13 @@ internal sealed class LoginApi(AccessControl access, LoginAddresses addresses, s
     public override Task<GetLoginResponse> GetLogin(GetLoginRequest request, ServerCallContext context)
     {
         if (access.Logins.Settings is not { } settings) return Task.FromResult(new GetLoginResponse());
-        var browser = access.Identify(context) as ApiCaller.Browser;
+        var (caller, listener) = (access.Identify(context), addresses.GetListener(settings));
+        if (request.WithCertificate && !caller.MayServePage) throw Deny("only the page server of this node can read its certificate.");
+        var browser = caller as ApiCaller.Browser;
         return Task.FromResult(new GetLoginResponse
         {
-            Listener = addresses.GetListener(settings),
+            Listener = listener,
+            Certificate = request.WithCertificate ? ReadCertificate(listener, caller) : null,
             Hosts = { addresses.ListHostNames() },
             Nodes = { addresses.ListNodes(settings) },
             Session = browser?.Session is { } session ? Describe(session) : null,
@@ -87,6 +94,26 @@ internal sealed class LoginApi(AccessControl access, LoginAddresses addresses, s
                 $"there is no open session {Printable.Quote(request.Id)} that you may end. See mbr page sessions.").ToException();
         save();
         return Task.FromResult(new RevokeLoginsResponse { Sessions = { ended.Select(Describe) } });
+    }
+
+    /// <summary>The page server's account gets no key with which it would have a role of its own.</summary>
+    private LoginCertificate? ReadCertificate(LoginListener listener, ApiCaller caller)
+    {
+        var file = listener.CertificateFile;
+        if (!File.Exists(file)) return null;
+        try
+        {
+            var chain = File.ReadAllText(file);
+            using var certificate = X509Certificate2.CreateFromPem(chain);
+            var granted = access.Roles.ResolveRole(new ApiCaller.Certificate(CertificateNames.Of(certificate)));
+            return caller.IsLocalRoot || granted.Role == Role.Unspecified
+                ? new() { ChainPem = chain, KeyPem = File.ReadAllText(listener.KeyFile) }
+                : new() { Error = $"{file} would give the page server a role, because {granted.Reason}. Grant roles by name instead." };
+        }
+        catch (Exception error) when (error is IOException or UnauthorizedAccessException or CryptographicException)
+        {
+            return new() { Error = $"{file}: {error.Message}" };
+        }
     }
 
     private static RpcException Deny(string message) =>

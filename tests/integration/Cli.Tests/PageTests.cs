@@ -1,7 +1,9 @@
 using System.Net;
-using Membership.Cli.Web;
+using System.Text.Json;
 using Membership.Client;
+using Membership.Page;
 using Membership.V1;
+using Membership.Web;
 
 namespace Membership.Cli.Tests;
 
@@ -86,6 +88,30 @@ public sealed class PageTests
     }
 
     [Fact]
+    public async Task Poll_returns_the_state_only_to_a_viewer_that_lacks_it()
+    {
+        await using var page = await RunningPage.StartAsync(CreateDaemon(), sendToken: true);
+
+        var first = await page.Browser.GetStringAsync("live?seen=");
+        var digest = JsonElement.Parse(first.Split("event: beat\ndata: ")[1]).GetProperty("digest");
+        var second = await page.Browser.GetStringAsync($"live?seen={digest}");
+
+        Assert.StartsWith("event: picture\n", first, StringComparison.Ordinal);
+        Assert.StartsWith("event: beat\n", second, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void List_of_a_draft_hides_passwords_that_its_form_keeps()
+    {
+        var resource = Assert.Single(DraftResource.ListAll(
+            "resources: [{ name: job, type: process, environment: { DB_PASSWORD: s3cret }, command: [/bin/job, --password=s3cret] }]"));
+
+        Assert.Contains("DB_PASSWORD", resource.Summary, StringComparison.Ordinal);
+        Assert.DoesNotContain("s3cret", resource.Summary, StringComparison.Ordinal);
+        Assert.All(resource.Settings, static setting => Assert.Contains("s3cret", setting[1], StringComparison.Ordinal));
+    }
+
+    [Fact]
     public async Task Apply_is_rejected_if_the_cluster_changed_after_the_simulation()
     {
         var daemon = CreateDaemon();
@@ -107,35 +133,28 @@ public sealed class PageTests
             QuorumStates = { new Quorum { Quorate = true } },
         };
 
-    private sealed class RunningPage(MembershipClient daemon, LocalWebPageServer page, HttpClient browser) : IAsyncDisposable
+    private sealed class RunningPage(MembershipClient daemon, WebServer server, string accessToken) : IAsyncDisposable
     {
-        private readonly CancellationTokenSource _stop = new();
-        private Task _running = Task.CompletedTask;
+        public HttpClient Browser { get; } = new() { BaseAddress = new Uri($"http://{server.Endpoint}/") };
 
-        public HttpClient Browser => browser;
-
-        public string AccessToken => page.UrlWithToken.Split('#')[1];
+        public string AccessToken => accessToken;
 
         public static async Task<RunningPage> StartAsync(FakeDaemon fake, bool sendToken = false)
         {
             var daemon = await FakeConnector.ForDaemon(fake)
                 .ConnectAsync(new MembershipClientOptions { Endpoint = Run.CommonOptions.DefaultSocket }, CancellationToken.None);
-            var page = LocalWebPageServer.StartListening(new PageDaemonSet([daemon]), 0);
-            var browser = new HttpClient { BaseAddress = new Uri(page.Url) };
-            var open = new RunningPage(daemon, page, browser);
-            if (sendToken) browser.DefaultRequestHeaders.Add("X-Membership-Secret", open.AccessToken);
-            open._running = page.RunAsync(open._stop.Token);
+            var handler = new LocalPageHandler(new PageDaemonSet([daemon]), new PageApi(TimeSpan.FromSeconds(3), mayConfigure: false));
+            var server = await PageErrors.ListenAsync(new WebListener(new IPEndPoint(IPAddress.Loopback, 0)), handler.HandleAsync);
+            var open = new RunningPage(daemon, server, handler.AccessToken);
+            if (sendToken) open.Browser.DefaultRequestHeaders.Add("X-Membership-Secret", open.AccessToken);
             return open;
         }
 
         public async ValueTask DisposeAsync()
         {
-            await _stop.CancelAsync();
-            await _running;
-            browser.Dispose();
-            page.Dispose();
+            Browser.Dispose();
+            await server.DisposeAsync();
             await daemon.DisposeAsync();
-            _stop.Dispose();
         }
     }
 }

@@ -5,8 +5,9 @@ set -euo pipefail
 checkout=$1 programs=$(realpath "$2") files=$3/files
 
 mkdir -p "$files"/{DEBIAN,etc/membership,usr/{bin,sbin,lib/membership}}
-for path in bin/mbr sbin/membershipd sbin/membership-keeper; do
+for path in bin/mbr sbin/membershipd sbin/membership-keeper sbin/membership-page; do
     name=${path#*/}
+    [[ $name != membership-page || -d $programs/$name ]] || continue    # earlier releases lack it
     if [[ -e $programs/$name/$name.dll ]]; then
         cp -rL "$programs/$name" "$files/usr/lib/membership"
         ln -s "../lib/membership/$name/$name" "$files/usr/$path"
@@ -15,7 +16,10 @@ for path in bin/mbr sbin/membershipd sbin/membership-keeper; do
     fi
 done
 install -t "$files/usr/lib/membership" "$checkout"/src/Keeper/{Ocf/Shims/ocf-shim,Drbd/drbd-fence-peer}
-install -D -m 644 -t "$files/usr/lib/systemd/system" "$checkout"/packaging/systemd/*.*
+install -D -m 644 -t "$files/usr/lib/systemd/system" "$checkout"/packaging/systemd/*.service
+if [[ -e $checkout/packaging/systemd/sysusers.conf ]]; then
+    install -D -m 644 "$checkout/packaging/systemd/sysusers.conf" "$files/usr/lib/sysusers.d/membership.conf"
+fi
 if [[ -d $checkout/packaging/ansible ]]; then
     mkdir -p "$files/usr/share/ansible"
     cp -r "$checkout/packaging/ansible" "$files/usr/share/ansible/roles"

@@ -29,7 +29,7 @@ public class ProjectReferenceTests
         ["Grpc"] = [],
         ["Grpc.Server"] = ["Grpc"],
         ["Proto"] = ["Grpc"],
-        ["Web"] = ["Proto"],
+        ["Web"] = ["Proto", "Grpc.Server"],
         ["Requests"] = ["Node", "Proto", "KeeperContract", "Text"],
         ["Configuration"] = ["Node", "Proto", "KeeperContract", "Settings"],
         ["Daemon"] = ["Configuration", "Witness", "Grpc.Server", "Web", "Requests"],
@@ -37,7 +37,8 @@ public class ProjectReferenceTests
         ["Client"] = ["Grpc", "Proto"],
         ["Testing"] = ["Requests", "Client"],
         ["Changes"] = ["Client", "Configuration"],
-        ["Cli"] = ["Changes", "Import", "Web"],
+        ["Page"] = ["Changes", "Web"],
+        ["Cli"] = ["Changes", "Import"],
         ["DistributedLock"] = ["Client"],
     };
 

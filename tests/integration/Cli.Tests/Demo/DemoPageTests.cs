@@ -1,8 +1,7 @@
 using System.Text.Json.Nodes;
 using Grpc.Core;
-using Membership.Cli.Demo;
-using Membership.Cli.Web;
 using Membership.Client;
+using Membership.Page;
 using Membership.V1;
 using Membership.Web;
 
@@ -27,7 +26,7 @@ public sealed class DemoPageTests : IAsyncLifetime
             .. _daemons.Select(
                 static daemon => MembershipClient.Create(new MembershipClientOptions(), static () => new Random(1), daemon.CallInvoker)),
         ];
-        _set = new PageDaemonSet(_clients) { AdjustStatus = DemoPage.RemoveProductionAdvice };
+        _set = new PageDaemonSet(_clients) { AdjustStatus = PageDaemonSet.RemoveProductionAdvice };
         InstallView(1, 2, 3, 4, 5);
     }
 

@@ -140,7 +140,7 @@ public sealed class WebPageHandlerTests : IAsyncLifetime, IDisposable
         List<HttpResponseMessage> open = [];
         try
         {
-            for (var reader = 0; reader <= WebPageHandler.LiveStreamsMax; reader++)
+            for (var reader = 0; reader <= PageRoutes.LiveStreamsMax; reader++)
                 open.Add(await _node.HttpPageClient.GetAsync(new Uri("live", UriKind.Relative), HttpCompletionOption.ResponseHeadersRead));
 
             Assert.Equal(
@@ -152,6 +152,15 @@ public sealed class WebPageHandlerTests : IAsyncLifetime, IDisposable
         {
             open.ForEach(static response => response.Dispose());
         }
+    }
+
+    [Fact]
+    public async Task Viewer_that_polls_holds_no_connection()
+    {
+        using var response = await _node.HttpPageClient.GetAsync(new Uri("live?seen=", UriKind.Relative));
+
+        Assert.True(response.Headers.ConnectionClose);
+        Assert.Matches("^event: picture\n.*\n\nevent: beat\n.*\n\n$", await response.Content.ReadAsStringAsync());
     }
 
     [Fact]

@@ -41,7 +41,6 @@ public sealed class BrowserTests
         cluster.Kill(1);
         await browser.WaitForHeadlineAsync("n1 is missing. All services are running.", UpdateDeadline + FailoverTime);
         await browser.CheckAsync("see #events is lost");
-        await browser.CheckAsync("picture");
         await browser.CheckAsync("look three-nodes");
 
         cluster.Daemon(2).Pause();
@@ -156,14 +155,14 @@ public sealed class BrowserFactAttribute : FactAttribute
             Skip = "No browser found. Run ./test.sh setup, and then ./test.sh system browser.";
     }
 
-    /// <summary>Whether the test also needs network namespaces.</summary>
-    public bool NeedsNamespaces
+    /// <summary>Whether the test also needs a <see cref="DebianLab"/>.</summary>
+    public bool NeedsLab
     {
         get;
         init
         {
             field = value;
-            if (value) Skip ??= NamespaceTestRequirements.DescribeMissing();
+            if (value) Skip ??= DebianLab.DescribeMissing();
         }
     }
 

@@ -6,7 +6,8 @@ const { findBadContent, findUnreadableText } = require('./layout.cjs');
 
 const DESKTOP = { width: 1440, height: 900 };
 const PHONE = { width: 390, height: 844 };
-const TAB_STOPS_MAX = 200;
+const PICTURE = { width: 1280, height: 680 };
+const TAB_STOPS_MAX = 500;
 const say = text => process.stdout.write(`${text.replaceAll('\n', ' ')}\n`);
 
 let page;
@@ -41,10 +42,16 @@ async function press(label) {
 }
 
 // The argument is a selector without spaces, followed by the text.
-async function waitForText(argument, isWanted) {
+async function waitForText(argument, isWanted, tab = page) {
   const [, selector, words] = argument.match(/^(\S+) (.*)$/);
-  await page.waitForFunction(([where, what, wanted]) => document.querySelector(where)?.innerText.includes(what) === wanted, [selector, words, isWanted])
-    .catch(async () => wrong.push(`${selector} is wrong in "${await page.innerText('body')}"`));
+  await tab.waitForFunction(([where, what, wanted]) => document.querySelector(where)?.innerText.includes(what) === wanted, [selector, words, isWanted])
+    .catch(async () => wrong.push(`${selector} is wrong in "${await tab.innerText('body')}"`));
+}
+
+// Runs in the browser. Hidden elements, the values of fields and the storage count too.
+function lacksText(text) {
+  const fields = [...document.querySelectorAll('input, textarea')].map(field => field.value);
+  return ![document.documentElement.outerHTML, ...fields, JSON.stringify([localStorage, sessionStorage])].some(part => part.includes(text));
 }
 
 async function look(path) {
@@ -69,11 +76,31 @@ async function main([url, repository]) {
   }
   const commands = {
     open,   // in a new browser profile
+    go: link => page.goto(link),   // in the same tab
+    tabs: async count => {
+      while (page.context().pages().length < Number(count)) await (await page.context().newPage()).goto(page.url());
+      await page.bringToFront();
+    },
+    everywhere: argument => Promise.all(page.context().pages().map(tab => waitForText(argument, true, tab))),   // "see" in all tabs
+    nowhere: text => Promise.all(page.context().pages().map(tab => tab.waitForFunction(lacksText, text))),
+    // The selected text of the focused field, and the line number beside it.
+    selected: async text => {
+      const found = await page.evaluate(() => {
+        const { value, selectionStart, selectionEnd, previousSibling } = document.activeElement;
+        const number = previousSibling.value.split('\n')[value.slice(0, selectionStart).split('\n').length - 1];
+        return `${number} ${value.slice(selectionStart, selectionEnd).trim()}`;
+      });
+      if (!found.startsWith(text)) wrong.push(`the selection is "${found}"`);
+    },
     press,
     reload: () => page.reload(),
     see: argument => waitForText(argument, true),
     miss: argument => waitForText(argument, false),
     look: name => look(`${repository}/.build/page/${name}`),
+    picture: async () => {
+      await page.setViewportSize(PICTURE);
+      await page.screenshot({ path: `${repository}/${process.env.REWRITE === '1' ? 'docs/images' : '.build/page'}/page.png` });
+    },
     key: name => page.keyboard.press(name),
     // LABEL=TEXT replaces the content of a field, or chooses from a list.
     type: async argument => {

@@ -98,7 +98,7 @@ async function fill(browser, url) {
     const picture = { cluster: 'large', asked: 'machine-1', version: '1', state: 'degraded', next: 'Any machine can fail.', quorum: { quorate: true, votes: machines, needed: machines / 2 + 1 | 0, expected: machines, reason: 'all votes' }, nodes, services, problems: [] };
     const page = await browser.newPage({ viewport: { width, height } });
     const beat = 'event: beat\ndata: {"now":0,"since_ms":{}}\n\n';
-    await page.route('**/live', route => route.fulfill({ contentType: 'text/event-stream', body: `event: picture\ndata: ${JSON.stringify(picture)}\n\n${beat}` }));
+    await page.route('**/live*', route => route.fulfill({ contentType: 'text/event-stream', body: `event: picture\ndata: ${JSON.stringify(picture)}\n\n${beat}` }));
     await page.route('**/history', route => route.fulfill({ json: { events: [] } }));
     await page.route('**/whatif*', route => route.fulfill({ status: 404, body: 'no' }));
     await page.goto(url);
@@ -109,14 +109,19 @@ async function fill(browser, url) {
       failed: document.querySelector('h1').textContent.includes('service-4') || !document.querySelector('.service.bad'),
     }));
     if (found.sideways > 0 || found.outside || (count > 3 && !found.failed)) wrong.push(`${machines} nodes, ${count} services, ${width} px: ${JSON.stringify(found)}`);
+    if (count === 500) {
+      await page.click('#account >> text=Services');
+      const rows = await page.locator('#services tbody th').allTextContents();
+      if (rows.length !== count || rows[0] !== 'service-4') wrong.push(`the table has ${rows.length} rows, and begins with ${rows[0]}`);
+    }
     if (machines === 7 && width === SIZES[0][0]) {
       const session = await page.context().newCDPSession(page);
       const heap = async () => { await session.send('HeapProfiler.collectGarbage'); return (await session.send('Runtime.getHeapUsage')).usedSize; };
-      await page.unroute('**/live');
-      await page.route('**/live', route => route.fulfill({ contentType: 'text/event-stream', body: beat.repeat(500) }));
+      await page.unroute('**/live*');
+      await page.route('**/live*', route => route.fulfill({ contentType: 'text/event-stream', body: beat.repeat(500) }));
       await page.waitForTimeout(1500);
       const before = await heap();
-      for (let hour = 0; hour < 4; hour++) await page.waitForResponse('**/live');
+      for (let hour = 0; hour < 4; hour++) await page.waitForResponse('**/live*');
       const grown = await heap() - before;
       if (grown > 500_000) wrong.push(`2000 heartbeat events grew the heap by ${grown} bytes`);
     }
@@ -178,7 +183,6 @@ async function main([url, repository]) {
     see: argument => waitForText(page, argument, true),
     miss: argument => waitForText(page, argument, false),
     click: label => page.click(`button:text-is("${label}")`).then(() => []),
-    picture: () => page.screenshot({ path: `${repository}/${process.env.REWRITE === '1' ? 'docs/images' : '.build/page'}/page.png` }).then(() => []),
   };
   for await (const line of readline.createInterface({ input: process.stdin })) {
     const [, command, argument] = line.match(/^(\w+) ?(.*)$/);

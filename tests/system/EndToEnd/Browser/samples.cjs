@@ -88,7 +88,7 @@ async function serveSample(page, { picture, events, simulate }) {
   let start = `event: picture\ndata: ${JSON.stringify(picture)}\n\n`;
   await page.route('**/live*', route => {
     const body = `${start}event: beat\ndata: ${beat}\n\n`;
-    start = '';   // the page reconnects every second, and a new picture would close its what-if result
+    start = '';   // the page asks twice a second, and a new picture would close its what-if result
     return route.fulfill({ contentType: 'text/event-stream', body });
   });
   await page.route('**/history*', route => route.fulfill({ json: { events } }));

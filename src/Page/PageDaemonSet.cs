@@ -1,17 +1,18 @@
 using System.Runtime.ExceptionServices;
 using Membership.Client;
 using Membership.V1;
+using Membership.Web;
 
-namespace Membership.Cli.Web;
+namespace Membership.Page;
 
 /// <summary>The cluster state that one daemon reported for the web page.</summary>
 /// <param name="OtherPartitions">
 /// The status of one daemon in each other partition, or null if the page reads from a single daemon and so cannot know them.
 /// </param>
 internal sealed record PageReading(
-    GetStatusResponse Status, ResourceTable Resources, Quorum Quorum, IReadOnlyList<GetStatusResponse>? OtherPartitions);
+    GetStatusResponse Status, ResourceTable Resources, V1.Quorum Quorum, IReadOnlyList<GetStatusResponse>? OtherPartitions);
 
-/// <summary>The daemons from which a web page may read: one for <c>mbr page</c>, and all nodes for <c>mbr demo</c>.</summary>
+/// <summary>The daemons from which a web page may read: one, or all nodes for <c>mbr demo</c>.</summary>
 /// <param name="daemons">A single daemon, or the daemons of the nodes 1, 2 and so on, in that order.</param>
 internal sealed class PageDaemonSet(IReadOnlyList<MembershipClient> daemons)
 {
@@ -37,7 +38,7 @@ internal sealed class PageDaemonSet(IReadOnlyList<MembershipClient> daemons)
     {
         ExceptionDispatchInfo? failure = null;
         var statuses = (await Task.WhenAll(daemons.Select(TryGetStatusAsync))).OfType<GetStatusResponse>().ToList();
-        var ranked = statuses.OrderBy(IsStalled).ThenByDescending(status => status.Node == wanted)
+        var ranked = statuses.OrderBy(PageSnapshot.IsStalled).ThenByDescending(status => status.Node == wanted)
             .ThenByDescending(static status => status.Quorate).ThenByDescending(static status => status.Quorate ? 0 : status.Votes)
             .ThenByDescending(status => status.Node == previous);
         foreach (var status in ranked)
@@ -73,8 +74,18 @@ internal sealed class PageDaemonSet(IReadOnlyList<MembershipClient> daemons)
         }
     }
 
-    /// <summary>Returns whether the daemon's ring thread does not respond, so that its status is stale.</summary>
-    public static bool IsStalled(GetStatusResponse status) => status.RingState == "stalled";
+    /// <summary>
+    /// Removes the note about fault injection, which the demo itself enables, and the commands for a node's host, such as
+    /// <c>systemctl start membershipd</c>. In the demo those would act on the user's own host.
+    /// </summary>
+    public static void RemoveProductionAdvice(GetStatusResponse status)
+    {
+        foreach (var problem in status.Problems.ToList())
+        {
+            if (problem.Id.Split(':')[0] == "fault-injection") status.Problems.Remove(problem);
+            else if (problem.On.Length > 0) (problem.Command, problem.On) = ("", "");
+        }
+    }
 
     private MembershipClient GetDaemon(uint node) => daemons[daemons.Count == 1 ? 0 : (int)node - 1];
 
@@ -83,7 +94,7 @@ internal sealed class PageDaemonSet(IReadOnlyList<MembershipClient> daemons)
     {
         var placed = GetMembers(shown).ToHashSet();
         List<GetStatusResponse> others = [];
-        foreach (var status in statuses.Where(static status => !IsStalled(status) && status.UptimeMs >= JoinTimeMs))
+        foreach (var status in statuses.Where(static status => !PageSnapshot.IsStalled(status) && status.UptimeMs >= JoinTimeMs))
         {
             if (!GetMembers(status).Any() || placed.Overlaps(GetMembers(status))) continue;
             placed.UnionWith(GetMembers(status));

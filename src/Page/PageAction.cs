@@ -3,7 +3,7 @@ using Membership.Client;
 using Membership.V1;
 using Membership.Web;
 
-namespace Membership.Cli.Web;
+namespace Membership.Page;
 
 /// <summary>A command that a button of the page runs.</summary>
 /// <param name="Command">The <c>mbr</c> command line that does the same.</param>

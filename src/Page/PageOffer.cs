@@ -1,6 +1,7 @@
+using Membership.Configuration;
 using Membership.V1;
 
-namespace Membership.Cli.Web;
+namespace Membership.Page;
 
 /// <summary>A button for an action that the cluster would accept now.</summary>
 /// <param name="Query">The query string that names the <see cref="PageAction"/>.</param>
@@ -8,7 +9,7 @@ namespace Membership.Cli.Web;
 internal sealed record PageOffer(string Query, string Label, string Title)
 {
     /// <summary>The role that the action needs.</summary>
-    public Role Role { get; private init; } = Role.Operate;
+    public string Role { get; private init; } = RoleText.Format(V1.Role.Operate);
 
     /// <summary>For an action that the page confirms without a simulation: its command line. Otherwise empty.</summary>
     public string Command { get; private init; } = "";
@@ -33,7 +34,7 @@ internal sealed record PageOffer(string Query, string Label, string Title)
     private static PageOffer CreatePromotion(string name, uint node, string nodeName) =>
         new($"promote={Uri.EscapeDataString(name)}/{node}", $"Promote on {nodeName}", $"Promote {name} on {nodeName}")
         {
-            Role = Role.Admin,
+            Role = RoleText.Format(V1.Role.Admin),
             Command = $"mbr resource promote {name} {nodeName}",
             Effect = $"The copy on {nodeName} becomes the first primary, and the other copies get its data.",
         };
