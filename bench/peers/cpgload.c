@@ -308,7 +308,8 @@ int main(int argc, char **argv)
         return 1;
     /* A corosync that has just started takes no client while it forms its ring: it gets 20 seconds. */
     for (int tries = 2000; (error = cpg_initialize(&handle, &callbacks)) != CS_OK; tries--) {
-        if (tries == 0 || (error != CS_ERR_TRY_AGAIN && error != CS_ERR_LIBRARY)) fail("cpg_initialize", error);
+        if (tries == 0 || (error != CS_ERR_TRY_AGAIN && error != CS_ERR_LIBRARY && error != CS_ERR_NOT_EXIST))
+            fail("cpg_initialize", error);
         usleep(10000);
     }
     if ((error = cpg_local_get(handle, &state.self)) != CS_OK) fail("cpg_local_get", error);

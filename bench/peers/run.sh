@@ -19,17 +19,11 @@
 # time on its way), and "steady" (the same with 1000 messages a second: who is faster in "lone" sends more, and is slowed down by that). Messages/s are those of the slowest receiver. With --paced yes (default no) Membership is measured once more at
 # 50 % and 80 % of the rate it just reached ("one-50", "one-80", "all-50", "all-80"); latency then counts from when a message was due.
 # Its clients send for --warmup seconds before they measure: theirs is a runtime that compiles what is hot, corosync's client is compiled. Needs root, iproute2, util-linux, jq and, for corosync,
-# gcc, corosync and libcpg-dev, installed or from "tests/system/unpack-packages.sh pacemaker corosync".
+# gcc, corosync and libcpg-dev, installed or through bench/with-peers.sh.
 # With --before each build brings its own client for a group, and ends with 1 when a row is slower: see bench/README.md.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 root=$(cd "$here/../.." && pwd)
-unpacked=$root/.build/debian
-if ((EUID == 0)) && ! command -v corosync > /dev/null && [ -x "$unpacked/pacemaker/usr/sbin/corosync" ] && [ -d "$unpacked/corosync" ]; then
-    exec unshare --mount --propagation private sh -c '
-        mount -t overlay overlay -o "lowerdir=$0/corosync/usr:$0/pacemaker/usr:/usr" /usr &&
-        PATH=$PATH:/usr/sbin exec "$@"' "$unpacked" "$0" "$@"
-fi
 . "$here/../lib/netns.sh"
 . "$here/../lib/measure.sh"
 . "$here/../lib/daemons.sh"

@@ -34,10 +34,11 @@ internal static class JoinBenchmark
         }
 
         var rate = StateBytes / 1e6 / (await joining).TotalSeconds;
-        Console.WriteLine($"joining 1 GiB: {rate:0} MB/s, a group's bandwidth {bandwidth:0} MB/s (ratio {rate / bandwidth:0.00})");
-        Console.WriteLine(
-            $"meanwhile: {writes.Count} writes, median {Workload.Median(writes):0.0} ms, longest {writes.Max():0} ms; "
-            + $"the lock was {(held.IsHeld ? "kept" : "LOST")}; the other replicas grew by {growth >> 20} MiB");
+        if (!held.IsHeld) throw new InvalidOperationException("The writer lost its lock while the replica joined.");
+        ResultTable.PrintRow("A new replica loads 1 GiB, MB/s", rate);
+        ResultTable.PrintRow("... the bandwidth of a group, MB/s", bandwidth);
+        ResultTable.PrintRow("... the slowest write meanwhile, ms", writes.Max());
+        ResultTable.PrintRow("... the growth of the other replicas, MiB", growth >> 20);
 
         long GetDonorBytes() => second.ResidentBytes + Environment.WorkingSet;
     }

@@ -32,5 +32,6 @@ if (ExternalCommand.FindExecutable("etcd") is null || ExternalCommand.FindExecut
 Environment.SetEnvironmentVariable("DOTNET_ROOT", ExecutablesUnderTest.DotnetRoot);
 await using var cluster = new LoopbackCluster();
 await cluster.StartAllAsync();
+ResultTable.PrintHeader();
 foreach (var selected in args.Length > 0 ? args : [.. measurements.Keys]) await measurements[selected](cluster);
 return 0;

@@ -21,12 +21,13 @@ internal static class WriteBenchmark
         WriteBatch[] systems = [WriteAsync, await etcd.ConnectAsync(), await redis.ConnectAsync()];
 
         var batch = Workload.Keys.Length;
-        Report("pipelined writes/s", "N0", await Workload.CompareAsync(batch, times => 1000 * batch / times.Average(), systems));
-        Report("one write at a time, ms", "0.000", await Workload.CompareAsync(1, Workload.Median, systems));
+        var rates = await Workload.CompareAsync(batch, times => 1000 * batch / times.Average(), systems);
+        ResultTable.PrintRow("Pipelined writes/s", rates);
+        ResultTable.PrintRow("One write at a time, ms", await Workload.CompareAsync(1, Workload.Median, systems));
 
         var reading = Stopwatch.StartNew();
         for (var read = 0; read < Reads; read++) GC.KeepAlive(state[Workload.Keys[read % batch]]);
-        Console.WriteLine($"a local read: {reading.Elapsed.TotalNanoseconds / Reads:0} ns");
+        ResultTable.PrintRow("A local read, ns", reading.Elapsed.TotalNanoseconds / Reads);
 
         Task WriteAsync(int count) => state.Status.Replicas == 3
             ? Task.WhenAll(Workload.Keys.Take(count).Select(key => state.SetAsync(key, Workload.Value)))
@@ -40,14 +41,6 @@ internal static class WriteBenchmark
         await using var held = await client.Locks.AcquireAsync("cursor");
         var cursor = await held.OpenCheckpointAsync();
         var latencies = await Workload.CompareAsync(1, Workload.Median, _ => cursor.WriteAsync(Workload.Value), await etcd.ConnectAsync());
-        Report("a checkpoint write on disk, ms", "0.000", latencies);
-    }
-
-    private static void Report(string measurement, string format, double[] results)
-    {
-        var peers = results[1..].Zip(["etcd", "Redis"], (result, peer) => $"{peer} {Format(result)} (ratio {results[0] / result:0.00})");
-        Console.WriteLine($"{measurement}: Membership {Format(results[0])}, {string.Join(", ", peers)}");
-
-        string Format(double result) => result.ToString(format, System.Globalization.CultureInfo.InvariantCulture);
+        ResultTable.PrintRow("A checkpoint write on disk, ms", latencies);
     }
 }

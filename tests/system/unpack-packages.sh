@@ -17,13 +17,15 @@ declare -A sets=(
     [databases]='postgresql-15 pgbackrest redis-server redis-tools'
     [legacy]='heartbeat keepalived ucarp'
     [pacemaker]='pacemaker pacemaker-cli-utils corosync crmsh resource-agents'
+    [peers]='heartbeat keepalived ucarp pacemaker pacemaker-cli-utils corosync libcpg-dev resource-agents etcd-server redis-server zookeeper
+        nginx-light curl jq kmod xfsprogs'
 )
 base=$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/../../.build/debian
 
 unpack() {
     local to=$base/$1 work=$base/$1.partial packages archive folder
     [[ ! -e $to/packages || $(<"$to/packages") != "${sets[$1]}" ]] || return 0
-    read -ra packages <<<"${sets[$1]}"
+    read -ra packages <<<"${sets[$1]//$'\n'/ }"
     rm -rf "$to" "$work"
     mkdir -p "$work/archives/partial"
     # Nothing outside $work is written, so another apt-get may run at the same time.

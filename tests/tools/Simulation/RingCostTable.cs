@@ -5,7 +5,7 @@ using Membership.Virtual;
 
 namespace Membership.Simulation;
 
-/// <summary>Measures the cost of a ring by its size, in virtual time. Produces the table in docs/reference/performance.md.</summary>
+/// <summary>Measures the cost of a ring by its size, in virtual time.</summary>
 internal static class RingCostTable
 {
     private const long Second = 1_000_000_000;
