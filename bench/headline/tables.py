@@ -39,7 +39,8 @@ class Table:
 
     @staticmethod
     def _list(columns: list[str], row: Row) -> str:
-        return "; ".join(f"{column.removeprefix('Membership, ')}: {row.format_median(column)}" for column in columns if column in row.samples)
+        measured = [column for column in columns if column in row.samples]
+        return "; ".join(f"{column.removeprefix('Membership, ')}: {row.format_median(column)}" for column in measured)
 
 
 def format_number(value: float) -> str:
