@@ -7,8 +7,10 @@ internal static class ResultTable
 {
     private const int Systems = 3;
 
-    public static void PrintHeader() =>
-        Console.WriteLine("| measurement | Membership | etcd | Redis | Membership : etcd | : Redis |\n| --- | --- | --- | --- | --- | --- |");
+    public static void PrintHeader() => Console.WriteLine("""
+        | measurement | Membership | etcd | Redis | Membership : etcd | Membership : Redis |
+        | --- | --- | --- | --- | --- | --- |
+        """);
 
     /// <param name="results">The result of Membership, and those of the peers that were measured, in the order of the header.</param>
     public static void PrintRow(string measurement, params double[] results)
