@@ -98,8 +98,10 @@ async function main([url, repository]) {
     miss: argument => waitForText(argument, false),
     look: name => look(`${repository}/.build/page/${name}`),
     picture: async () => {
+      const isForManual = process.env.REWRITE === '1';
       await page.setViewportSize(PICTURE);
-      await page.screenshot({ path: `${repository}/${process.env.REWRITE === '1' ? 'docs/images' : '.build/page'}/page.png` });
+      if (isForManual) await waitForText('#side stalled', false);   // a note about the test's own busy host
+      await page.screenshot({ path: `${repository}/${isForManual ? 'docs/images' : '.build/page'}/page.png` });
     },
     key: name => page.keyboard.press(name),
     // LABEL=TEXT replaces the content of a field, or chooses from a list.

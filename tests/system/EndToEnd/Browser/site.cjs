@@ -33,7 +33,9 @@ async function read(page, name) {
 async function checkQueries(page) {
   assert.ok((await search(page, 'timing.grace')).includes('docs/reference/configuration.html'));
   assert.ok((await search(page, '--json exit')).includes('docs/reference/commands.html'));
-  assert.deepEqual(await search(page, 'fencing xyzzy'), []);
+  assert.equal((await search(page, 'fencing xyzzy'))[0], 'docs/guide/fencing.html');
+  assert.match(await page.locator('#Summary').innerText(), /^\d+ sections match only some words of "fencing xyzzy"/);
+  assert.deepEqual(await search(page, 'xyzzy'), []);
   assert.deepEqual(await search(page, ' '), []);
   assert.deepEqual(await search(page, '<b>([*\\'), []);
   assert.equal(await page.locator('#Summary').innerText(), '0 sections match "<b>([*\\".');
