@@ -24,7 +24,7 @@ def read_tables() -> dict[str, Table]:
 
 def read_messaging() -> Table:
     ours = {"membership-cpg-native": "Membership, SDK", "bridge-native": "Membership, libcpg"}
-    peers = {"corosync-rr": "corosync", "corosync": "corosync, no RR"}
+    peers = {"corosync-rr": "corosync", "corosync": "corosync (no RR)"}
     cases = parse_json_lines((RESULTS / "messaging/rows.jsonl").read_text())
     if failed := [f"{case['system']} {case['kind']} {case['size']}" for case in cases if case["status"] != 0]:
         raise ValueError(f"clients of the messaging benchmark failed: {', '.join(failed)}")
@@ -74,8 +74,13 @@ def read_locks() -> Table:
 
 def read_failover() -> Table:
     ours = {"membership-lan": "Membership, lan", "membership-fast": "Membership, fast"}
-    peers = {"keepalived": "keepalived", "keepalived-fast": "keepalived, 0.1 s", "ucarp": "ucarp", "heartbeat": "heartbeat"}
-    peers["pacemaker"] = "Pacemaker"
+    peers = {
+        "keepalived": "keepalived",
+        "keepalived-fast": "keepalived (0.1 s adverts)",
+        "ucarp": "ucarp",
+        "heartbeat": "heartbeat",
+        "pacemaker": "Pacemaker",
+    }
     cases = json.loads(read_output("failover"))["cases"]
 
     def create_row(title: str, scenario: str, figure: str = "time_s") -> Row:
