@@ -75,6 +75,9 @@ internal sealed partial class RunExecutor
             return await LeaveAsync("it had been stopped during the hold, so its stop action was not run", isInDoubt: false);
         if (verdict is WaiverVerdict.Replaced)
             return await LeaveAsync("it was left running, because it has its new settings already", isInDoubt: true);
+
+        // A notification's commands change like checks, and the stop may come before the next check has applied them.
+        if (run.Descriptor.IsNotification(_facts.Settings)) await ApplyNewChecksAsync();
         try
         {
             await _resource.StopAsync(cause.Timeout);
