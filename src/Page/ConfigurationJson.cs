@@ -55,7 +55,7 @@ internal sealed record DraftField(
 
 internal sealed record DraftErrors(IEnumerable<string> Errors) : IPageJson;
 
-/// <summary>What a valid draft would do.</summary>
+/// <summary>The predicted effects of applying a valid draft.</summary>
 internal sealed record DraftForecast(
     bool Unchanged, ulong Version, IEnumerable<DraftLine> Lines, IEnumerable<string> Consequences, IEnumerable<DraftNode> Nodes,
     IEnumerable<DraftMove> Moves) : IPageJson

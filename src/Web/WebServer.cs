@@ -15,7 +15,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Membership.Web;
 
-/// <summary>Where and how a <see cref="WebServer"/> accepts connections.</summary>
+/// <summary>The address, certificate and limits of a <see cref="WebServer"/>.</summary>
 /// <param name="Endpoint">The host need not have the address yet, so it may be a virtual IP. Port 0 selects a free port.</param>
 public sealed record WebListener(IPEndPoint Endpoint)
 {

@@ -12,7 +12,7 @@ import { connectViews, showView, view } from './views.js';
 const OLD_AFTER_MS = 3000;          // without a beat of the daemon its picture is old
 const POLL_MS = 500;
 const POLL_WAIT_MS = 10_000;        // a request on a dead connection is given up after this time
-const DRAW_AGAIN_MS = 900;          // an unchanged state is drawn only for its clock
+const DRAW_AGAIN_MS = 900;          // an unchanged state is redrawn at this interval, to update the times shown
 const MOVED_FOR_MS = 10 * 60_000;   // so long a service is marked that has moved
 const COPIED_FOR_MS = 2000;         // how long a copy button shows its result
 const NODE_WIDTH_MIN = 150;

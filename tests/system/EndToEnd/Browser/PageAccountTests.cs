@@ -4,7 +4,7 @@ using Xunit.Abstractions;
 
 namespace Membership.EndToEnd.Browser;
 
-/// <summary>What the account of the packaged page server can do by itself.</summary>
+/// <summary>Tests the permissions of the packaged page server's account without a session.</summary>
 [Trait("Depth", "system")]
 public sealed class PageAccountTests(ITestOutputHelper output) : IDisposable
 {
