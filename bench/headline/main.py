@@ -7,7 +7,7 @@ from pathlib import Path
 import sections
 from charts import draw_chart
 from measurement import BENCHMARKS, RESULTS, describe_run, measure
-from tables import Table, format_markdown
+from tables import Table, format_cells, format_markdown
 
 PERFORMANCE_PAGE = Path("docs/reference/performance.md")
 README = Path("README.md")
@@ -35,8 +35,8 @@ def summarize(tables: dict[str, Table]) -> str:
         ("Ordered 1 KiB messages per second, one sender", tables["messaging"], 1),
         ("Pipelined writes per second to three replicas", tables["state"], 0),
     ]
-    lines = [f"| {title} | {table.list_ours(row)} | {table.list_peers(row)} |" for title, table, row in headlines]
-    return "\n".join(["| Measurement | Membership | Others |", "| --- | --- | --- |", *lines])
+    rows = [[title, table.list_ours(row), table.list_peers(row)] for title, table, row in headlines]
+    return format_cells(["Measurement", "Membership", "Others"], rows)
 
 
 def write_manual() -> None:

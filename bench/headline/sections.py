@@ -5,7 +5,7 @@ from collections.abc import Callable
 from typing import Any
 
 from measurement import RESULTS, read_output
-from tables import Row, Table
+from tables import Row, Table, format_cells
 
 Json = dict[str, Any]
 
@@ -129,7 +129,7 @@ def format_disturbances() -> str:
     systems = ["Membership", "Pacemaker", "keepalived"]
     cells = {(line["disturbance"], line["system"]): describe_harm(line) for line in parse_markdown(read_output("disturbances"))}
     rows = [[title, *(cells[name, system.lower()] for system in systems)] for name, title in titles.items()]
-    return "\n".join(f"| {' | '.join(row)} |" for row in [["", *systems], ["---"] * 4, *rows])
+    return format_cells(["", *systems], rows)
 
 
 def describe_harm(line: dict[str, str]) -> str:

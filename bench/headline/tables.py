@@ -53,13 +53,17 @@ def format_number(value: float) -> str:
 def format_markdown(table: Table) -> str:
     """The best result of a row is bold. The ratio is Membership's best result divided by the best result of a peer."""
     columns = table.ours + table.peers
-    lines = [["", *columns, "Ratio"], ["---"] * (len(columns) + 2)]
+    lines = []
     for row in table.rows:
         ours, theirs = row.find_best(table.ours), row.find_best(table.peers)
         ratio = format_number(ours / theirs) if ours is not None and theirs else ""
         best = row.find_best(columns) if theirs is not None else None
         lines.append([row.title, *(_format_cell(row, column, best) for column in columns), ratio])
-    return "\n".join(f"| {' | '.join(cells)} |" for cells in lines)
+    return format_cells(["", *columns, "Ratio"], lines)
+
+
+def format_cells(headings: list[str], rows: list[list[str]]) -> str:
+    return "\n".join(f"| {' | '.join(cells)} |" for cells in [headings, ["---"] * len(headings), *rows])
 
 
 def _format_cell(row: Row, column: str, best: float | None) -> str:
