@@ -56,11 +56,17 @@ internal sealed class AddressAssignment(
         return interfaces.UpdateAddress(nic, address, entry.PrefixLength) == 0;
     }
 
-    /// <summary>Corrects the prefix length and the position of an IPv4 address. A missing address stays missing.</summary>
+    /// <summary>
+    /// Corrects the prefix length and the position of an IPv4 address. A missing address stays missing. Without a carrier, the address is
+    /// removed instead of becoming a /32.
+    /// </summary>
     public int Arrange()
     {
         var length = ChooseLength();
         if (!IsIpv4 || interfaces.ListEntries(nic, address) is not [_, ..] entries) return 0;
+
+        // NetworkManager may be clearing the interface. It would miss a new entry, and then leave the interface to whoever added that.
+        if (!interfaces.HasCarrier(nic)) return entries.Exists(entry => entry.PrefixLength < length) ? Remove() : 0;
         var isInFront = FindHostAddress() is { } own && own.Interface == nic.Index
             && entries.Exists(entry => entry.PrefixLength == length && entry.Order < own.Order);
         if (isInFront && Replace(length == FullLength ? FullLength - 1 : FullLength) is not 0 and var errno) return errno;

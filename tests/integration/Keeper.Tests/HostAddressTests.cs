@@ -38,6 +38,29 @@ public sealed class HostAddressTests : IDisposable
         Assert.Empty(daemon.Events.OfType<KeeperEvent.Stopped>());
     }
 
+    [NetworkFact]
+    public async Task Interface_that_is_cleared_without_a_carrier_stays_empty_until_the_hosts_address_is_back()
+    {
+        await using var keeper = await KeeperHarness.StartAsync(_network.KeeperNamespace);
+        await using var daemon = await keeper.ConnectDaemonAsync();
+        await daemon.StartVirtualIpAsync(1, VirtualIp);
+        await daemon.WaitForRunningAsync(1);
+        var policy = new LeaseExpiryPolicy(LeaseExpiryAction.Silence, 8000, Guarded: false, []) { CarrierGraceMs = 600_000 };
+        Assert.True(await daemon.Connection.SendAsync(new KeeperCommand.SetExpiryPolicy("web-ip", 1, policy), CancellationToken.None));
+        await daemon.WaitForEventAsync<KeeperEvent.ExpiryPolicySet>();
+
+        _network.UnplugKeeperHost();
+        await WaitAsync("the loss of the carrier", () => keeper.Log.Contains("lost its carrier", StringComparison.Ordinal));
+        Ip(RemoveOwn);
+        await WaitAsync("an interface without addresses", () => Ip("-4 address show l0").Length == 0);
+        _network.PlugKeeperHost();
+        Ip(AddOwn);
+
+        await WaitForOwnSourceAsync(VirtualIp);
+        Assert.True(_network.IsReachable(VirtualIp));
+        Assert.Empty(daemon.Events.OfType<KeeperEvent.Stopped>());
+    }
+
     [NetworkTheory]
     [InlineData(VirtualIp, "10.98.0.101/24")]
     [InlineData("192.0.2.10/32", "192.0.2.11/32")]

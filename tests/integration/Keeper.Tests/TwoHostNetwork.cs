@@ -66,6 +66,8 @@ internal sealed partial class TwoHostNetwork : IDisposable
 
     public void UnplugKeeperHost() => _network.SetAllLinksPlugged(1, plugged: false);
 
+    public void PlugKeeperHost() => _network.SetAllLinksPlugged(1, plugged: true);
+
     /// <summary>Adds another interface on the same network to the keeper's host.</summary>
     public void AddInterface(string name)
     {
