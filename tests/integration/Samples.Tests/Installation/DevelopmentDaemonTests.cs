@@ -97,6 +97,6 @@ public sealed class DevelopmentDaemonTests : IDisposable
 
     private void AssertUsesSystemSocket(string preparation) => Assert.Contains(
         "no socket at /run/membership/api.sock",
-        _host.Run($"unshare --mount sh -ec 'mount -t tmpfs none /run; {preparation}; mbr status'", expectedCode: 3),
+        _host.Run($"unshare --mount sh -ec 'mount -t tmpfs none /run; {preparation}; mbr lock list'", expectedCode: 3),
         StringComparison.Ordinal);
 }
