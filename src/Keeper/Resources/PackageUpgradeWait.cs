@@ -16,6 +16,7 @@ internal sealed class PackageUpgradeWait(UnitSet units, ServiceCommandRunner com
     /// <summary>apt holds this lock across its calls of dpkg, and dpkg takes it when it runs alone.</summary>
     private const string LockPath = "/var/lib/dpkg/lock-frontend";
 
+    private const string DatabasePath = "/var/lib/dpkg/status";
     private const string QueryPath = "/usr/bin/dpkg-query";
 
     private static readonly string[] StatesQuery = [QueryPath, "--show", @"--showformat=${db:Status-Status} ${Package} ${Depends}\n"];
@@ -87,9 +88,14 @@ internal sealed class PackageUpgradeWait(UnitSet units, ServiceCommandRunner com
     }
 
     /// <summary>A package that depends on the unit's counts too, as postgresql-15 does for the units of postgresql-common.</summary>
-    private async Task<bool> HasUnfinishedPackageAsync(CancellationToken cancellationToken) =>
-        _packages is not { } packages || await commands.QueryTextAsync(StatesQuery, cancellationToken) is not { } states
-        || states.Split('\n').Any(line =>
+    private async Task<bool> HasUnfinishedPackageAsync(CancellationToken cancellationToken)
+    {
+        var writtenAt = File.GetLastWriteTimeUtc(DatabasePath);
+        if (_packages is not { } packages || await commands.QueryTextAsync(StatesQuery, cancellationToken) is not { } states) return true;
+
+        // dpkg-query reads the database and then its journal. If dpkg merges the two in between, it reports the states before the upgrade.
+        return File.GetLastWriteTimeUtc(DatabasePath) != writtenAt || states.Split('\n').Any(line =>
             line.Split(' ', ',', ':') is ["half-installed" or "unpacked" or "half-configured", .. var names]
             && names.Intersect(packages).Any());
+    }
 }
