@@ -1,3 +1,4 @@
+using Membership.Cli.Configuration;
 using Membership.Client;
 using Membership.Configuration;
 using Membership.Text;
@@ -47,6 +48,8 @@ internal sealed class Doctor(CommandContext context, DoctorOptions options)
                     $"the links of {nodeName ?? "this node"} are unknown: the node is not configured or the configuration is invalid (use "
                     + $"--config FILE, --node NAME)"));
         _findings.Add(HostChecks.CheckStateDirectory(options.StateDirectory, isDaemonRunning));
+        if (options.ConfigurationFile == ConfigCommands.DefaultFile && await BootCheck.RunAsync(cancellationToken) is { } boot)
+            _findings.Add(boot);
         _findings.Add(HostChecks.CheckClockSource());
         _findings.Add(await HostChecks.MeasureSchedulingStallsAsync(
             TimeProvider.System, configuration?.Timing.LinkDownTimeout.TotalMilliseconds ?? 0, cancellationToken));

@@ -14,6 +14,20 @@ public sealed class PatchDayTests(ITestOutputHelper output)
           - { name: web, type: systemd, unit: nginx, with: web-ip, health: { http: "http://127.0.0.1/" } }
         """;
 
+    /// <summary>The keeper's first query reads dpkg's database before dpkg has finished unpacking, and its journal afterwards.</summary>
+    private const string SlowDownPackageQueries = """
+        echo 'DPkg::Pre-Invoke { "mkdir -p /run/earlier/updates && cp /var/lib/dpkg/status /run/earlier"; };' >/etc/apt/apt.conf.d/earlier
+        mv /usr/bin/dpkg-query /usr/bin/dpkg-query.real
+        install /dev/stdin /usr/bin/dpkg-query <<'END'
+        #!/bin/bash
+        is_unpacked() { grep -qx 'Status: install ok unpacked' /var/lib/dpkg/status; }
+        if [[ $* != *'${Package} ${Depends}'* || -e /run/queried ]] || is_unpacked; then exec dpkg-query.real "$@"; fi
+        touch /run/queried
+        until is_unpacked; do sleep 0.05; done
+        exec dpkg-query.real --admindir=/run/earlier "$@"
+        END
+        """;
+
     private static readonly TimeSpan BeyondRestartLease = TimeSpan.FromSeconds(40);
     private static readonly TimeSpan BeyondDefaultTimeouts = TimeSpan.FromSeconds(100);
 
@@ -71,6 +85,7 @@ public sealed class PatchDayTests(ITestOutputHelper output)
         lab.WriteFile(
             "n1", "/run/systemd/system/mariadb.service.d/record.conf",
             "[Service]\nExecStartPre=+/bin/sh -c 'dpkg-query --status mariadb-server | grep ^Status: >>/run/starts'\n");
+        lab.Run("n1", SlowDownPackageQueries);
 
         lab.Run("n1", "systemctl daemon-reload && apt-get install --reinstall mariadb-server membership");
         lab.Run("n2", "apt-get install --reinstall nginx mariadb-server");
@@ -120,6 +135,20 @@ public sealed class PatchDayTests(ITestOutputHelper output)
         Assert.Contains("Shutdown complete", lab.ReadJournal("n1", "-u", "mariadb"), StringComparison.Ordinal);
         Assert.True(File.Exists(Path.Combine(lab.SharedDirectory, "stopped")));
         Assert.DoesNotContain("timed out", lab.ReadJournal("n2", "-u", "membership-keeper"), StringComparison.Ordinal);
+    }
+
+    [LabFact]
+    public async Task Node_that_a_reinstallation_has_left_disabled_is_reported()
+    {
+        using var lab = new DebianLab(output.WriteLine);
+        lab.StartCluster($"resources:\n{WebResources}\n");
+        Assert.DoesNotContain("is not running", lab.Run("n3", "apt-get install --reinstall membership"), StringComparison.Ordinal);
+
+        var reinstallation = lab.Run("n3", "apt-get remove --yes membership && apt-get install membership");
+
+        Assert.Contains("systemctl enable --now membershipd", reinstallation, StringComparison.Ordinal);
+        Assert.Matches("warning +boot", lab.Execute("n3", "systemctl start membershipd; mbr doctor").Output);
+        Assert.Matches("ok +boot", lab.Execute("n3", "systemctl enable membershipd; mbr doctor").Output);
     }
 
     private static async Task<string> StartAsync(DebianLab lab, string otherResources = WebResources)
