@@ -30,6 +30,8 @@ jobs:
           persist-credentials: false
       - name: Compare the tag with the release number
         run: diff <(echo "$GITHUB_REF_NAME") <(echo "v$(scripts/release-number.sh)")
+      - name: Check that the changelog and the manual call this release final
+        run: if grep -w unreleased CHANGELOG.md docs/reference/releases.md; then exit 1; fi
       - uses: actions/setup-dotnet@v5
         with:
           global-json-file: global.json
