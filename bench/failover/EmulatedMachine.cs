@@ -103,15 +103,21 @@ internal sealed class EmulatedMachine : IDisposable
         PoweredOnAt = Stopwatch.GetTimestamp();
     }
 
+    /// <summary>Emulates a power loss, which the fence device reports.</summary>
+    public void PowerOff() => Halt(isPowerLost: true);
+
+    /// <summary>Emulates a kernel panic. The fence device still reports that the power is on.</summary>
+    public void Crash() => Halt(isPowerLost: false);
+
     /// <summary>
-    /// Emulates a power loss: disconnects the network, then kills all processes. In the opposite order, peers would see the killed
-    /// processes close their connections.
+    /// Disconnects the network, then kills all processes. In the opposite order, peers would see the killed processes close their
+    /// connections.
     /// </summary>
-    public void PowerOff()
+    private void Halt(bool isPowerLost)
     {
         _bed.Network.SetAllLinksPlugged(HostNumber, plugged: false);
         Dispose();
-        WriteFile(PowerStateFile, "off\n");
+        if (isPowerLost) WriteFile(PowerStateFile, "off\n");
         // The network namespace survives, so clear the addresses and packet filters that a real power loss would erase.
         ExternalCommand.Run("ip", "-n", _bed.Network.GetNamespaceName(HostNumber), "-4", "address", "flush", "dev", "l0");
         ExternalCommand.Run("ip", "netns", "exec", _bed.Network.GetNamespaceName(HostNumber), "nft", "flush", "ruleset");

@@ -64,15 +64,15 @@ internal sealed class FailoverRoundRunner(FailoverSystem system, FailoverTestBed
         return outcome;
     }
 
-    /// <summary>Measures the time until a client gets a page from the shared disk again, after the owner has lost power.</summary>
-    public async Task<RoundResult> MeasureServerPowerOffAsync()
+    /// <summary>Measures the time until a client gets a page from the shared disk again, after the owner has halted.</summary>
+    public async Task<RoundResult> MeasureServerHaltAsync(Action<EmulatedMachine> halt)
     {
         var owner = await WaitForStableOwnerAsync();
         var client = new WebClientProbe(bed);
         await client.WaitForResponseAsync(TakeoverTimeout, cancellationToken);
         SharedDisk.StopWrites(owner);
         var at = Stopwatch.GetTimestamp();
-        owner.PowerOff();
+        halt(owner);
         var servedAt = await client.WaitForResponseAsync(TakeoverTimeout, cancellationToken);
         await Task.Delay(ObservationAfterTakeover, cancellationToken);
         var outcome = MeasureDowntime(at, at) with { Time = Stopwatch.GetElapsedTime(at, servedAt) };

@@ -95,7 +95,10 @@ internal sealed record FailureScenario(string Name, string Title, string MetricN
             round => round.MeasureOwnerPowerOffAsync()) { Setup = ClusterSetupKind.FenceDevices },
         new(
             "disk-off", "the node with a shared disk, a virtual IP and a web server loses power, and is fenced", ServedAgainMetric,
-            round => round.MeasureServerPowerOffAsync()) { Setup = ClusterSetupKind.SharedDisk },
+            round => round.MeasureServerHaltAsync(static owner => owner.PowerOff())) { Setup = ClusterSetupKind.SharedDisk },
+        new(
+            "disk-crash", "the node with a shared disk, a virtual IP and a web server crashes, and is fenced", ServedAgainMetric,
+            round => round.MeasureServerHaltAsync(static owner => owner.Crash())) { Setup = ClusterSetupKind.SharedDisk },
         new("hung", "the active node's web server hangs (SIGSTOP), and the virtual IP moves", ServedAgainMetric, round =>
             round.MeasureWebServerHangAsync()) { Setup = ClusterSetupKind.WebServerOnEveryMachine },
         new("hung-managed", "a web server that the cluster runs hangs (SIGSTOP), and is restarted", ServedAgainMetric, round =>

@@ -19,7 +19,7 @@ BENCHMARKS = {
     f"--systems corosync-rr,corosync,membership-cpg-native,bridge-native --out {RESULTS}/messaging",
     "state": f"{_DOTNET} bench/state",
     "locks": f"{_DOTNET} bench/locks -- --seconds 2 --rounds 3",
-    "failover": f"{_DOTNET} bench/failover -- --json --rounds 5 --rows power-off,frozen,moved,heal,many-off,disk-off",
+    "failover": f"{_DOTNET} bench/failover -- --json --rounds 5 --rows power-off,frozen,moved,heal,many-off,disk-off,disk-crash",
     "disturbances": f"{_DOTNET} bench/disturbances -- --parallel 3 --rows switch-3,switch-6,cable-1,cable-6,pause-1,pause-6,two-failures",
     "keepalived-import": f"{_DOTNET} bench/disturbances -- --rounds 3 --rows power-off --systems keepalived-pair,imported-keepalived-pair",
     "heartbeat-import": f"{_DOTNET} bench/disturbances -- --rounds 3 --rows stop --systems heartbeat,imported-heartbeat",

@@ -97,6 +97,7 @@ def read_failover() -> Table:
         create_row("... time with two owners", "heal", "two_owners_s"),
         create_row("The owner of 50 addresses loses power", "many-off"),
         create_row("The owner of a shared disk loses power", "disk-off"),
+        create_row("The owner of a shared disk crashes, with the power on", "disk-crash"),
     ]
     return Table(list(ours.values()), list(peers.values()), rows)
 
