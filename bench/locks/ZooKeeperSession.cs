@@ -105,20 +105,10 @@ internal sealed class ZooKeeperSession : IAsyncDisposable
         return children;
     }
 
-    /// <summary>Waits for the watch that <see cref="ExistsAsync"/> set to fire, and sends pings to keep the session alive.</summary>
+    /// <summary>Waits for the watch that <see cref="ExistsAsync"/> set to fire.</summary>
     public async Task WaitForWatchAsync(string path, CancellationToken cancellationToken)
     {
-        while (!_firedWatches.Remove(path))
-        {
-            var next = ReadAsync(cancellationToken);
-            while (!next.IsCompleted)
-            {
-                await ((Task)next).WaitAsync(PingInterval, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-                if (!next.IsCompleted) await SendAsync(PingXid, OpCode.Ping, static _ => { }, cancellationToken);
-            }
-
-            ReadHeader(await next);
-        }
+        while (!_firedWatches.Remove(path)) ReadHeader(await ReadWithPingsAsync(cancellationToken));
     }
 
     public async ValueTask DisposeAsync()
@@ -142,7 +132,7 @@ internal sealed class ZooKeeperSession : IAsyncDisposable
         await SendAsync(xid, kind, write, cancellationToken);
         while (true)
         {
-            var (responseXid, error, response) = ReadHeader(await ReadAsync(cancellationToken));
+            var (responseXid, error, response) = ReadHeader(await ReadWithPingsAsync(cancellationToken));
             if (responseXid != xid) continue;
             if (error is 0 or NoNodeError or NodeExistsError) return (error, response);
             throw new IOException($"ZooKeeper request {kind} failed with error {error}");
@@ -169,6 +159,19 @@ internal sealed class ZooKeeperSession : IAsyncDisposable
         response.ReadInt32();   // The session state.
         _firedWatches.Add(response.ReadString());
         return (xid, error, response);
+    }
+
+    /// <summary>Reads the next frame, and sends pings meanwhile, so that a late response does not let the session expire.</summary>
+    private async Task<JuteReader> ReadWithPingsAsync(CancellationToken cancellationToken)
+    {
+        var next = ReadAsync(cancellationToken);
+        while (!next.IsCompleted)
+        {
+            await ((Task)next).WaitAsync(PingInterval, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (!next.IsCompleted) await SendAsync(PingXid, OpCode.Ping, static _ => { }, cancellationToken);
+        }
+
+        return await next;
     }
 
     private async Task<JuteReader> ReadAsync(CancellationToken cancellationToken)
