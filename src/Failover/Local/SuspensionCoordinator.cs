@@ -68,12 +68,12 @@ internal sealed class SuspensionCoordinator(ReplicaContext context, KeeperTracke
         if (context.Table.State.Catalog.Find(name) is not { Activity: var activity, Spec: var spec }) return true;
         if (activity.FindGrant(context.Self) is not { IsStopping: false } grant || grant.Number != entry.StartNumber) return true;
 
-        // No other node can have had a grant meanwhile in these cases.
-        var policy = entry.Lapse.Confirmed;
-        var isUncontested = policy.Guarded || policy.Timed || spec.CopyOf is not null || _viewBeganAt < coveredAt;
+        // No other node can have had a grant meanwhile in these cases. The present view may have made one before the keeper answered.
+        var (policy, isLastGrant) = (entry.Lapse.Confirmed, activity.LastGrantNumber == grant.Number);
+        var isUncontested = policy.Guarded || policy.Timed || spec.CopyOf is not null || (isLastGrant && _viewBeganAt < coveredAt);
 
         // A process must not continue with what it knew before another node ran it. An address knows nothing.
-        var mayHaveSuccessor = activity.LastGrantNumber != grant.Number
+        var mayHaveSuccessor = !isLastGrant
             || (spec.Only.Count != 1 && entry.Lapse.UnprovenAt >= coveredAt && !IsLastRecordedPrimary(spec, grant.Number));
         if (!isUncontested && mayHaveSuccessor && policy.Action != LeaseExpiryAction.Silence)
         {
