@@ -201,6 +201,10 @@ internal sealed class EditSimulator
         _stoppedHost = stopped is null ? host : null;
         var step =
             new Step(stopped is null ? $"stop node {host.Id}" : $"start node {stopped.Id}", WithVacatedNodes()) { IsPredictable = false };
+
+        // Until a started node has joined, the stop of another ends the quorum, so it asks all nodes to stop their resources (I97).
+        if (stopped is null && host.Node?.Quorum is { IsQuorate: true } quorum && quorum.Members.Any(static member => !member.IsPresent))
+            _checker.OnIntent(step.Intent with { Vacated = [.. _nodes] });
         _checker.OnIntent(step.Intent);
         if (stopped is null) host.StopCleanly();
         else stopped.Start(hasDisk: true);

@@ -52,5 +52,6 @@ public sealed class EditTests
     [InlineData(223173668643161, true)]   // a hold follows a rename and its rollback, and then makes a removed process a forgotten one
     [InlineData(45933788541522, true)]   // the probe of a held name finds the service that still runs under another
     [InlineData(243347617061430, true)]   // a held resource gets new settings before its start has reached the keeper
+    [InlineData(228390637962660, false)]   // a node stops before another has joined, and so ends the quorum
     public void Rare_history_does_no_harm(ulong seed, bool hasFaults) => Assert.Empty(EditSimulator.Run(seed, hasFaults, null).Violations);
 }
