@@ -82,4 +82,7 @@ public static class ProtocolFeatures
 
     /// <summary>A required probe excludes a node while it fails there.</summary>
     public const uint RequiredProbes = ProtocolVersions.V6;
+
+    /// <summary>An operator cannot take the last vote from the nodes.</summary>
+    public const uint LastVote = ProtocolVersions.V6;
 }

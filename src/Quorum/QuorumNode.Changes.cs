@@ -407,6 +407,10 @@ public sealed partial class QuorumNode
         var others = Record.Voting.Votes.Where(changed => changed.Node != node);
         if (votes != voter.Votes) others = others.Append(new Voter(node, votes));
         var next = Record.Voting with { Votes = [.. others.OrderBy(changed => changed.Node)] };
+
+        // The witness's present grant would keep this view quorate, but no later view would get one.
+        if (next.ProtocolVersion >= ProtocolFeatures.LastVote && ActiveOptions.Voters.All(each => next.GetEffectiveVotes(each) == 0))
+            return (null, $"the cluster would lose quorum: node {node} has the last vote, and at least one node needs a vote");
         return DescribeQuorumLoss(next) is { } reason ? (null, reason) : (next, null);
     }
 
