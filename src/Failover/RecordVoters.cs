@@ -9,7 +9,7 @@ namespace Membership.Failover;
 /// primary makes them follow the cluster's voters by joint consensus.
 /// </remarks>
 /// <param name="Votes">Twice the votes of each node, plus one for the tie-breaker node, in ascending node order.</param>
-/// <param name="WitnessVotes">Twice the votes of the witness, which stores no record.</param>
+/// <param name="WitnessVotes">Twice the votes of the witness, which stores no record; at most those of all nodes.</param>
 /// <param name="IsPair">The cluster is in two-node mode, where each node continues alone once its peer is off.</param>
 public sealed record RecordVoters(IReadOnlyList<(NodeId Node, ulong Votes)> Votes, ulong WitnessVotes, bool IsPair)
 {
@@ -22,7 +22,10 @@ public sealed record RecordVoters(IReadOnlyList<(NodeId Node, ulong Votes)> Vote
             from member in quorum.Members
             where member.Votes > 0
             select (member.Node, (2 * member.Votes) + (member.Node == quorum.TieBreakerNode ? 1UL : 0));
-        return new RecordVoters([.. votes], 2 * quorum.WitnessVotes, quorum.Flags.Contains("two-node"));
+
+        // An operator may leave the nodes fewer votes than the witness. If it were a majority alone, all nodes would be no read quorum.
+        var nodeVotes = quorum.Members.Aggregate(0UL, static (sum, member) => sum + member.Votes);
+        return new RecordVoters([.. votes], 2 * Math.Min(quorum.WitnessVotes, nodeVotes), quorum.Flags.Contains("two-node"));
     }
 
     /// <summary>Returns true if a record is durable once exactly these nodes have stored it.</summary>

@@ -30,6 +30,12 @@ public sealed class CheckpointTests
         Assert.Empty(runs.Where(static run => run.Outcome == RunOutcome.Failed).Select(static run => $"{run.Seed}: {run.Violations[0]}"));
     }
 
+    [Theory]
+    [InlineData(22230097174558)]    // the nodes are left with fewer votes than the witness, which then restarts
+    [InlineData(24209325871562)]    // the same, and the nodes have their votes back
+    [InlineData(201473425502039)]   // an operator takes the last vote from the nodes while the witness's grant holds the quorum
+    public void Writes_resume_after_a_rare_history(ulong seed) => Assert.Empty(CheckpointSimulator.Run(seed, trace: null).Violations);
+
     [Fact]
     public void Reading_creates_nothing_and_the_first_write_needs_all_nodes()
     {
