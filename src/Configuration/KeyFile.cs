@@ -112,6 +112,14 @@ public static class KeyFile
         return errors.HasNoErrors ? null : errors.Errors[0];
     }
 
+    /// <summary>Compares the contents of two key files, apart from comments and the order of lines. An invalid file has no keys.</summary>
+    public static bool HaveSameKeys(byte[] first, byte[] second)
+    {
+        return Normalize(first) == Normalize(second);
+
+        static string Normalize(byte[] content) => Format(Parse("", content, new ConfigurationErrorList("")).OrderBy(static key => key.Id));
+    }
+
     /// <summary>Returns the content of a key file.</summary>
     public static string Format(IEnumerable<ClusterKey> keys) =>
         "# Keys of a membership cluster: id active|accepted base64. The same on every node; readable by the daemon alone.\n"

@@ -29,8 +29,12 @@ internal sealed class RestorePlan
 
         _secrets = backup.Files.Secrets.ToDictionary(secret => Path.Join(_files.Location, secret.Key), static secret => secret.Value);
         var keyFile = Configuration.KeyFile;
-        if (keyFile.StartsWith($"{_files.Location}/", StringComparison.Ordinal)) _secrets[keyFile] = backup.Keys;
-        else if (!File.Exists(keyFile) || Differs(keyFile, backup.Keys))
+
+        // The backup has the keys as the daemon formats them, so a file with other comments is not another version.
+        var existing = File.Exists(keyFile) ? DurableFile.Read(keyFile) : [];
+        var hasKeys = KeyFile.HaveSameKeys(existing, backup.Keys);
+        if (keyFile.StartsWith($"{_files.Location}/", StringComparison.Ordinal)) _secrets[keyFile] = hasKeys ? existing : backup.Keys;
+        else if (!hasKeys)
             throw RestoreCommand.Refuse(
                 $"the key file {keyFile} is outside {_files.Location}",
                 $"write it yourself, then repeat the command: (umask 077; tar -xOf {source} {BackupArchive.KeysName} > {keyFile})");

@@ -138,6 +138,18 @@ public sealed class RestoreTests : IDisposable
     }
 
     [Fact]
+    public async Task Key_file_with_the_same_keys_and_other_comments_is_kept()
+    {
+        var text = $"# written by hand\n{Encoding.UTF8.GetString(Sample.Keys)}";
+        Write("etc/web.key", text);
+
+        Assert.Equal(0, (await RestoreAsync(Sample)).ExitCode);
+
+        Assert.Equal(["job.secret", "managed", "membership.yaml", "web.key"], ListFiles("etc"));
+        Assert.Equal(text, await File.ReadAllTextAsync(_scratch["etc/web.key"]));
+    }
+
+    [Fact]
     public async Task Other_files_are_replaced_only_on_request_and_are_kept()
     {
         Write("etc/web.key", "newer key");
