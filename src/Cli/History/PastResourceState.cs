@@ -40,6 +40,9 @@ internal sealed record PastResourceState(MergedEvent? Current, MergedEvent? Next
         var outage = end is { Event.SilentMs: > 0 }
             ? new OutagePeriod(end.At.AddMilliseconds(-end.Event.SilentMs), end.At, end.Event.Cause)
             : FindOpenOutage([current, .. later.TakeWhile(change => change != end)], end);
+
+        // Lengths are whole milliseconds, so the computed beginning may be just after the outage's first change.
+        if (current.Event.DownMs > 0 && outage?.Since > current.At) outage = outage with { Since = current.At };
         return new(current, next, outage?.Since <= at ? outage : null);
     }
 

@@ -68,6 +68,21 @@ public sealed class PastStateTests
         Assert.Equal(4, (await WhyAsync(events, "n1", "11:10:01")).ExitCode);
     }
 
+    [Fact]
+    public async Task Outage_is_shown_at_its_first_change_although_its_length_is_rounded_down()
+    {
+        HistoryEvent[] events =
+        [
+            new() { UnixMs = GetUnixMs("11:10:00"), Kind = "resource", About = { "web" }, State = "failed", Cause = "failed", DownMs = 1 },
+            new()
+            {
+                UnixMs = GetUnixMs("11:10:03"), Kind = "resource", About = { "web" }, State = "running", Cause = "failed", SilentMs = 2999,
+            },
+        ];
+
+        Assert.Equal("11:10:00 11:10:03 failed", DescribeOutage((await WhyAsync(events, "web", "11:10:00", "--json")).Json));
+    }
+
     private static string? DescribeOutage(JsonElement json)
     {
         if (json.GetProperty("outage") is not { ValueKind: JsonValueKind.Object } outage) return null;

@@ -24,10 +24,10 @@ public sealed class OutageHistoryTests : IDisposable
             3,
             $$"""
             resources:
-              - { name: address, type: process, command: [/usr/bin/sleep, "100000"], prefer: [n3] }
+              - { name: other, type: process, command: [/usr/bin/sleep, "100000"], prefer: [n3] }
               - name: web
                 type: process
-                with: address
+                prefer: [n3]
                 restarts: 0
                 command: [/usr/bin/sh, -c, "{{script}}"]
                 check_command: [/usr/bin/test, "!", -e, "{{broken}}"]
@@ -50,7 +50,7 @@ public sealed class OutageHistoryTests : IDisposable
         Assert.Equal(("running", end.Owner, null), Why(cluster, "web", end.At));
         var retry = events.First(entry => entry is { State: "starting", Resource: "web", Owner: not "n3" } && entry.At >= crash.At);
         Assert.Equal(("starting", retry.Owner, "failed"), Why(cluster, "web", retry.At));
-        Assert.Equal(("running", retry.Owner, null), Why(cluster, "address", retry.At));
+        Assert.Equal(("running", "n3", null), Why(cluster, "other", retry.At));
         Assert.InRange(end.At.AddMilliseconds(-end.SilentMs), first.At, crash.At.AddMilliseconds(1));
         Assert.Equal(["n1", "n2"], events.Where(static entry => entry.Text.StartsWith("web failed to start on n", StringComparison.Ordinal))
             .Select(static entry => entry.Text[^2..]).Where(static node => node != "n3").Order());
