@@ -85,4 +85,7 @@ public static class ProtocolFeatures
 
     /// <summary>An operator cannot take the last vote from the nodes.</summary>
     public const uint LastVote = ProtocolVersions.V6;
+
+    /// <summary>A node that counted as a mere voter is probed also if a view, and not an inventory, shows its keeper again.</summary>
+    public const uint ProbesAfterExemption = ProtocolVersions.V6;
 }
