@@ -58,15 +58,15 @@ publish() {
     if [[ -n $rid ]]; then
         ahead=(-r "$rid" --self-contained false -p:PublishReadyToRun=true)
         local restore=(--artifacts-path "$build/launch" -p:LauncherBuild=true -p:PublishReadyToRun=true -r "$rid" -nodeReuse:false)
-        if ! dotnet restore "$root/src/Daemon/Membership.Daemon.csproj" "${restore[@]}"; then
+        if ! dotnet restore "$root/src/Programs/Daemon/Membership.Daemon.csproj" "${restore[@]}"; then
             echo "ahead-of-time compiler not available: building without it"
             ahead=()
         fi
     fi
-    dotnet publish "$root/src/Daemon/Membership.Daemon.csproj" "${common[@]}" "${ahead[@]}" -o "$target/membershipd" || return 1
-    dotnet publish "$root/src/Keeper/Membership.Keeper.csproj" "${common[@]}" "${ahead[@]}" -o "$target/membership-keeper" || return 1
-    dotnet publish "$root/src/Page/Membership.Page.csproj" "${common[@]}" "${ahead[@]}" -o "$target/membership-page" || return 1
-    dotnet publish "$root/src/Cli/Membership.Cli.csproj" "${common[@]}" "${ahead[@]}" -o "$target/mbr" || return 1
+    dotnet publish "$root/src/Programs/Daemon/Membership.Daemon.csproj" "${common[@]}" "${ahead[@]}" -o "$target/membershipd" || return 1
+    dotnet publish "$root/src/Failover/Keeper/Membership.Keeper.csproj" "${common[@]}" "${ahead[@]}" -o "$target/membership-keeper" || return 1
+    dotnet publish "$root/src/Programs/PageServer/Membership.Page.csproj" "${common[@]}" "${ahead[@]}" -o "$target/membership-page" || return 1
+    dotnet publish "$root/src/Programs/Cli/Membership.Cli.csproj" "${common[@]}" "${ahead[@]}" -o "$target/mbr" || return 1
 }
 
 build_generation() {

@@ -54,7 +54,7 @@ if [ -n "$before" ] && [ "$systems$paced" != no ]; then echo "run.sh: --before c
 netns_require nsenter unshare jq
 
 launched_daemon=$MEMBERSHIPD launched_client=$MBR
-built_bridge=${MEMBERSHIP_COROSYNC:-$root/src/Corosync/bin/Release/net10.0/membership-corosync}
+built_bridge=${MEMBERSHIP_COROSYNC:-$root/src/Programs/CorosyncBridge/bin/Release/net10.0/membership-corosync}
 if [ -n "$before" ]; then
     rounds=${rounds:-11} systems=membership-cpg
     builds_find "$before"

@@ -24,7 +24,7 @@ export SOURCE_DATE_EPOCH=$changed DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 # The programs say the version of the package, so that an operator sees which nodes an upgrade has reached.
 native() {
     echo "compiling $2 ..."
-    dotnet publish "src/$1/Membership.$1.csproj" -c Release -r "$rid" --artifacts-path "$work" -o "$work/$2" -nodeReuse:false -clp:NoSummary -v quiet \
+    dotnet publish "src/$1" -c Release -r "$rid" --artifacts-path "$work" -o "$work/$2" -nodeReuse:false -clp:NoSummary -v quiet \
         -p:PublishAot=true -p:LauncherBuild=true -p:RunAnalyzers=false -p:InformationalVersion="$version"
 }
 
@@ -34,19 +34,19 @@ if [[ $out != --programs ]]; then
     scripts/build-site.sh "$work/manual" >/dev/null
 fi
 
-native Cli mbr
-native Keeper membership-keeper
-native Daemon membershipd
-native Page membership-page
-native Corosync membership-corosync
+native Programs/Cli mbr
+native Failover/Keeper membership-keeper
+native Programs/Daemon membershipd
+native Programs/PageServer membership-page
+native Programs/CorosyncBridge membership-corosync
 [[ $out != --programs ]] || exit 0
 
 files=$work/files bridge=$work/bridge-files
 rm -rf "$files" "$bridge" "$work/man" "$work/symbols"
 install -D "$work/mbr/mbr" "$files/usr/bin/mbr"
 for program in membershipd membership-keeper membership-page; do install -D "$work/$program/$program" "$files/usr/sbin/$program"; done
-install -D src/Keeper/Ocf/Shims/ocf-shim "$files/usr/lib/membership/ocf-shim"
-install -D src/Keeper/Drbd/drbd-fence-peer "$files/usr/lib/membership/drbd-fence-peer"
+install -D src/Failover/Keeper/Ocf/Shims/ocf-shim "$files/usr/lib/membership/ocf-shim"
+install -D src/Failover/Keeper/Drbd/drbd-fence-peer "$files/usr/lib/membership/drbd-fence-peer"
 install -D -m 644 -t "$files/usr/lib/systemd/system" packaging/systemd/*.service
 install -D -m 644 packaging/systemd/sysusers.conf "$files/usr/lib/sysusers.d/membership.conf"
 install -d "$files/etc/membership"

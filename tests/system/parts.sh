@@ -205,7 +205,7 @@ system_generative-mutant() {
     prepare_generative && rm -rf "$tree" && mkdir -p "$tree/programs" || return 1
     git ls-files -z -- src ':(glob)*' | xargs -0 cp --parents -t "$tree"
     patch -s -p1 -d "$tree" <tests/system/EndToEnd/Generative/kill-at-lease-end.patch || return 1
-    dotnet build "$tree/src/Keeper" -c Release -o "$tree/programs/membership-keeper" -p:RunAnalyzers=false -v quiet || return 1
+    dotnet build "$tree/src/Failover/Keeper" -c Release -o "$tree/programs/membership-keeper" -p:RunAnalyzers=false -v quiet || return 1
     ln -s "$PWD"/.build/native/{mbr,membershipd} "$tree/programs" || return 1
     run_generative "$tree/programs" >"$tree/log" 2>&1
     if grep -m 1 'failed in round.* without a cause' "$tree/log"; then

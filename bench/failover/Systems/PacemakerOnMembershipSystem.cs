@@ -18,7 +18,7 @@ internal sealed record PacemakerOnMembershipSystem : PacemakerSystem
     public override void WriteConfiguration(FailoverTestBed bed, EmulatedMachine machine)
     {
         if (!File.Exists(ExecutablesUnderTest.CorosyncBridgePath))
-            throw new CommandFailedException("membership-corosync is not built. Run: dotnet build src/Corosync -c Release");
+            throw new CommandFailedException("membership-corosync is not built. Run: dotnet build src/Programs/CorosyncBridge -c Release");
         ClusterLayer.WriteConfiguration(bed, machine);
     }
 

@@ -7,7 +7,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace Membership.Page;
 
-/// <summary>A response that <see cref="PageJsonContext"/> lists. The typedefs in <c>src/Web/*.js</c> describe the same records.</summary>
+/// <summary>A response that <see cref="PageJsonContext"/> lists. The typedefs of the page's scripts describe the same records.</summary>
 internal interface IPageJson;
 
 /// <param name="Roles">The role, and all that it includes.</param>

@@ -79,6 +79,15 @@ plant() {
     cp "$source/bin/Release/net10.0/${assembly:-$(basename "$project" .csproj)}".{dll,pdb} "$finder/"
 }
 
+# Prints the folders of the projects that a patch changes.
+patched_projects() {
+    local path
+    sed -n 's#^+++ b/\(\S*\).*#\1#p' "$1" | while read -r path; do
+        until [[ $path == . ]] || compgen -G "$path/*.csproj" >/dev/null; do path=$(dirname "$path"); done
+        echo "$path"
+    done | sort -u
+}
+
 # The finder without any bug again.
 restore() { cp -r "control/$1/bin" "$1/"; }
 
@@ -249,7 +258,7 @@ cpu=$cpu_each
 for patch in "${bugs[@]}"; do
     name=$(basename "$patch" .patch)
     patch -p1 -s -F0 < "$patch" || broken "$name no longer applies; renew it"
-    sources=$(sed -n 's#^+++ b/\(\(src\|tests/support\)/[^/]*\)/.*#\1#p' "$patch" | sort -u)
+    sources=$(patched_projects "$patch")
     found=""
     tried=""
     for finder in $(finders_of "$patch"); do

@@ -247,7 +247,7 @@ public sealed partial class HelpTests : IDisposable
     [Fact]
     public void Daemon_man_page_lists_exactly_the_daemons_options()
     {
-        var help = File.ReadAllText(Path.Combine(SourceTree.Root, "src/Daemon/Infrastructure/CommandLine.cs")).Split("\"\"\"")[1];
+        var help = File.ReadAllText(Path.Combine(SourceTree.Root, "src/Programs/Daemon/Infrastructure/CommandLine.cs")).Split("\"\"\"")[1];
         var options = HelpOptionRegex().Matches(help).Select(static match => match.Groups["name"].Value);
 
         Assert.Equal(options, DaemonManPage.Options.Select(static option => option.Name));
@@ -256,7 +256,7 @@ public sealed partial class HelpTests : IDisposable
     [Fact]
     public async Task Keeper_man_page_lists_exactly_the_keepers_options_and_exit_codes()
     {
-        var help = (await File.ReadAllTextAsync(Path.Combine(SourceTree.Root, "src/Keeper/KeeperCommandLine.cs"))).Split("\"\"\"")[1];
+        var help = (await File.ReadAllTextAsync(Path.Combine(SourceTree.Root, "src/Failover/Keeper/KeeperCommandLine.cs"))).Split("\"\"\"")[1];
         var options = HelpOptionRegex().Matches(help).Select(static match => match.Groups["name"].Value);
         var codes = help.Split("exit codes: ")[1].Split(", ").Select(static entry => entry.Split(' ')[0]);
 

@@ -13,8 +13,8 @@ public sealed class ClusterStartTests
     [Fact]
     public async Task Three_daemons_become_quorate_answer_mbr_status_grant_a_lock_and_stop_cleanly()
     {
-        var mbr = ExecutablesUnderTest.GetProjectOutput("Cli", "mbr");
-        var daemon = ExecutablesUnderTest.GetProjectOutput("Daemon", "membershipd");
+        var mbr = ExecutablesUnderTest.GetProjectOutput("Programs/Cli", "mbr");
+        var daemon = ExecutablesUnderTest.GetProjectOutput("Programs/Daemon", "membershipd");
         await using var cluster = new LoopbackCluster(Nodes, timing: "{ token: 10s }") { DaemonExecutablePath = daemon };
         await cluster.StartAllAsync();
 

@@ -33,7 +33,7 @@ public static class ExecutablesUnderTest
 
     /// <summary>The path of <c>membership-corosync</c>. The environment variable MEMBERSHIP_COROSYNC overrides it.</summary>
     public static string CorosyncBridgePath =>
-        Environment.GetEnvironmentVariable("MEMBERSHIP_COROSYNC") ?? GetProjectOutput("Corosync", "membership-corosync");
+        Environment.GetEnvironmentVariable("MEMBERSHIP_COROSYNC") ?? GetProjectOutput("Programs/CorosyncBridge", "membership-corosync");
 
     /// <summary>The directory of the .NET runtime, for programs that start without a login environment.</summary>
     public static string? DotnetRoot

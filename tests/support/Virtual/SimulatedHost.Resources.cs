@@ -8,7 +8,7 @@ using Membership.Totem;
 namespace Membership.Virtual;
 
 /// <summary>
-/// Simulates the protocol between a host's daemon and its keeper, as src/Daemon/Resources implements it, and operator commands for
+/// Simulates the protocol between a host's daemon and its keeper, as the daemon implements it, and operator commands for
 /// resources.
 /// </summary>
 public sealed partial class SimulatedHost

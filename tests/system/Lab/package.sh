@@ -15,7 +15,9 @@ for path in bin/mbr sbin/membershipd sbin/membership-keeper sbin/membership-page
         install "$programs/$name/$name" "$files/usr/$path"
     fi
 done
-install -t "$files/usr/lib/membership" "$checkout"/src/Keeper/{Ocf/Shims/ocf-shim,Drbd/drbd-fence-peer}
+keeper=$checkout/src/Failover/Keeper
+[[ -d $keeper ]] || keeper=$checkout/src/Keeper    # releases up to 0.2.0
+install -t "$files/usr/lib/membership" "$keeper"/{Ocf/Shims/ocf-shim,Drbd/drbd-fence-peer}
 install -D -m 644 -t "$files/usr/lib/systemd/system" "$checkout"/packaging/systemd/*.service
 if [[ -e $checkout/packaging/systemd/sysusers.conf ]]; then
     install -D -m 644 "$checkout/packaging/systemd/sysusers.conf" "$files/usr/lib/sysusers.d/membership.conf"

@@ -30,7 +30,7 @@ await_health() {
 programs=$(find_build "$earlier") || fail "cannot build commit $earlier"
 work=$(mktemp -d)
 trap 'rm -rf "$work"; lab down' EXIT
-git archive "$earlier" packaging src/Keeper | tar -C "$work" -x
+git archive "$earlier" packaging src | tar -C "$work" -x
 lab up --checkout "$work" --programs "$programs" --owner $$
 lab cluster <<END
 resources:

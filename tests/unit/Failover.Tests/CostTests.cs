@@ -1,4 +1,4 @@
-using Membership.Failover.Placement;
+using Membership.Failover.Planner;
 using Membership.Failover.Table;
 using Membership.Links;
 

@@ -1,7 +1,7 @@
 using Membership.Failover.Activity;
 using Membership.Failover.Explanation;
 using Membership.Failover.Lifecycle;
-using Membership.Failover.Placement;
+using Membership.Failover.Planner;
 using Membership.Failover.Table;
 using Membership.KeeperContract;
 using Membership.Links;

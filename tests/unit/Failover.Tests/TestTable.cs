@@ -1,6 +1,6 @@
 using Membership.Failover.Activity;
 using Membership.Failover.Lifecycle;
-using Membership.Failover.Placement;
+using Membership.Failover.Planner;
 using Membership.Failover.Table;
 using Membership.Links;
 using Membership.Replication;

@@ -11,11 +11,13 @@ public partial class CoreTests
 {
     private static readonly string[] ProtocolCores =
     [
-        "Links", "Totem", "Quorum", "Cpg", "Replication", "Dlm", "Failover", "Node", "Witness", "ResourceTypes", "Supervision",
-        "Client/Replicas/Core",
+        .. Repository.Files("src", ".csproj")
+            .Where(static path => Repository.Read(path).Contains("<IsProtocolCore>true", StringComparison.Ordinal))
+            .Select(Repository.GetSourceProject),
+        "src/Client/Replicas/Core",
     ];
 
-    public static TheoryData<string> CoreFiles => [.. ProtocolCores.SelectMany(core => Repository.Files($"src/{core}", ".cs"))];
+    public static TheoryData<string> CoreFiles => [.. ProtocolCores.SelectMany(core => Repository.Files(core, ".cs"))];
 
     [Theory]
     [MemberData(nameof(CoreFiles))]

@@ -135,14 +135,15 @@ public partial class DocumentationTests
     }
 
     [Fact]
-    public void Every_source_folder_has_a_readme()
-    {
-        var missing = Repository.Files("src", ".csproj")
-            .Select(path => path.Split('/')[1])
-            .Distinct()
-            .Where(folder => !Repository.Exists($"src/{folder}/README.md"));
+    public void Every_source_project_has_a_readme() =>
+        Assert.Empty(Repository.SourceProjects.Where(static folder => !Repository.Exists($"{folder}/README.md")));
 
-        Assert.Empty(missing);
+    [Fact]
+    public void Map_of_the_sources_links_every_project()
+    {
+        var map = Repository.Read("src/README.md");
+
+        Assert.All(Repository.SourceProjects, folder => Assert.Contains($"({folder["src/".Length..]})", map, StringComparison.Ordinal));
     }
 
     private static IEnumerable<string> ReadAnchors(string page)

@@ -12,7 +12,8 @@ public class LicenseTests
     /// <summary>The trimmer runs only at build time and is not part of any program.</summary>
     private const string Trimmer = "Microsoft.NET.ILLink.Tasks";
 
-    private static readonly string[] ShippedProjects = ["Daemon", "Cli", "Keeper", "Corosync"];
+    private static readonly string[] ShippedProjects =
+        ["Programs/Daemon", "Programs/Cli", "Programs/PageServer", "Programs/CorosyncBridge", "Failover/Keeper"];
 
     [Fact]
     public void Every_shipped_package_is_listed_in_the_third_party_notices()

@@ -10,9 +10,9 @@ namespace Membership.Repo.Tests;
 public partial class ModuleLayeringTests
 {
     /// <summary>The files in the root of these projects are above all modules. The root of a core holds its public types instead.</summary>
-    private static readonly string[] Programs = ["Daemon", "Cli", "Corosync"];
+    private static readonly string[] Programs = ["src/Programs/Daemon", "src/Programs/Cli", "src/Programs/CorosyncBridge"];
 
-    private static readonly string[] Projects = [.. Programs, "Failover"];
+    private static readonly string[] Projects = [.. Programs, "src/Failover/Placement"];
 
     public static TheoryData<string> Modules =>
         [.. Projects.SelectMany(static project => ReadModuleList(project).Select(module => $"{project}/{module}"))];
@@ -21,25 +21,26 @@ public partial class ModuleLayeringTests
     [MemberData(nameof(Modules))]
     public void Module_depends_only_on_lower_modules(string path)
     {
-        var (project, module) = (path.Split('/')[0], path.Split('/')[1]);
+        var (project, module) = (Repository.GetSourceProject(path), Path.GetFileName(path));
         var modules = ReadModuleList(project);
         var higherModules = modules.Take(modules.IndexOf(module)).ToHashSet();
         // Program.cs declares no type.
-        var rootTypes = Repository.Files($"src/{project}", ".cs")
-            .Where(path => Programs.Contains(project) && path.Count(static letter => letter == '/') == 2)
+        var rootTypes = Repository.Files(project, ".cs")
+            .Where(path => Programs.Contains(project) && GetFolders(project, path) is [])
             .Select(Path.GetFileNameWithoutExtension)
             .Where(static name => name != "Program")
             .ToList();
+        var moduleUsing = CreateModuleUsingPattern(project);
 
         var violations =
-            from file in Repository.Files($"src/{project}/{module}", ".cs")
+            from file in Repository.Files(path, ".cs")
             let text = Repository.Read(file)
-            from used in CreateModuleUsingPattern(project)
+            from used in moduleUsing
                 .Matches(text)
                 .Select(static found => found.Groups[1].Value)
                 .Where(higherModules.Contains)
                 .Concat(rootTypes.Where(name => Regex.IsMatch(text, $@"^(?! *//).*(?<![.\w""]){name}\b(?!"")", RegexOptions.Multiline)))
-            select $"{file} uses {used}, which is above {module} in src/{project}/README.md. Move the shared code into the lowest module that needs it, or inject the dependency.";
+            select $"{file} uses {used}, which is above {module} in {project}/README.md. Move the shared code into the lowest module that needs it, or inject the dependency.";
 
         Assert.Empty(violations);
     }
@@ -49,10 +50,8 @@ public partial class ModuleLayeringTests
     {
         foreach (var project in Projects)
         {
-            var folders = Repository.Files($"src/{project}", ".cs")
-                .Select(static path => path.Split('/'))
-                .Where(static parts => parts.Length > 3)
-                .Select(static parts => parts[2])
+            var folders = Repository.Files(project, ".cs")
+                .SelectMany(path => GetFolders(project, path).Take(1))
                 .Distinct();
 
             Assert.Equal(folders.Order(StringComparer.Ordinal), ReadModuleList(project).Order(StringComparer.Ordinal));
@@ -63,18 +62,26 @@ public partial class ModuleLayeringTests
     public void Namespace_of_each_file_matches_its_folder()
     {
         var violations =
-            from file in Programs.SelectMany(static project => Repository.Files($"src/{project}", ".cs"))
+            from project in Programs
+            let rootNamespace = GetRootNamespace(project)
+            from file in Repository.Files(project, ".cs")
             let declaration = NamespaceDeclaration().Match(Repository.Read(file))
-            where declaration.Success && declaration.Groups[1].Value != $"Membership.{string.Join('.', file.Split('/')[1..^1])}"
+            where declaration.Success && declaration.Groups[1].Value != string.Join('.', [rootNamespace, .. GetFolders(project, file)])
             select $"{file} declares the namespace {declaration.Groups[1].Value}, which does not match its folder";
 
         Assert.Empty(violations);
     }
 
     private static List<string> ReadModuleList(string project) =>
-        [.. ModuleTableRow().Matches(Repository.Read($"src/{project}/README.md")).Select(static row => row.Groups[1].Value)];
+        [.. ModuleTableRow().Matches(Repository.Read($"{project}/README.md")).Select(static row => row.Groups[1].Value)];
 
-    private static Regex CreateModuleUsingPattern(string project) => new($@"^using Membership\.{project}\.(\w+)", RegexOptions.Multiline);
+    private static string[] GetFolders(string project, string file) => file[(project.Length + 1)..].Split('/')[..^1];
+
+    private static string GetRootNamespace(string project) =>
+        Path.GetFileNameWithoutExtension(Repository.Files(project, ".csproj").Single());
+
+    private static Regex CreateModuleUsingPattern(string project) =>
+        new($@"^using {Regex.Escape(GetRootNamespace(project))}\.(\w+)", RegexOptions.Multiline);
 
     [GeneratedRegex(@"^namespace ([\w.]+);", RegexOptions.Multiline)]
     private static partial Regex NamespaceDeclaration();

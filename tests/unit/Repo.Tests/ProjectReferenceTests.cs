@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using System.Xml.Linq;
 using Xunit;
 
@@ -88,6 +89,21 @@ public class ProjectReferenceTests
             .Where(path => !solution.Contains($"\"{path}\"", StringComparison.Ordinal));
 
         Assert.Empty(missing);
+    }
+
+    [Fact]
+    public void Solution_folders_mirror_the_directories()
+    {
+        var solution = Repository.Read("Membership.sln").Replace('\\', '/');
+        var paths = Regex.Matches(solution, @"""([^""]+)"", ""(\{.+\})""").ToDictionary(Group(2), Group(1));
+        var parents = Regex.Matches(solution, @"(\{\S+\}) = (\{\S+\})").ToDictionary(Group(1), Group(2));
+        var projects = paths.Where(static entry => entry.Value.EndsWith(".csproj", StringComparison.Ordinal)).ToList();
+
+        Assert.NotEmpty(projects);
+        Assert.All(projects, project => Assert.Equal(Path.GetDirectoryName(project.Value), GetFolder(parents[project.Key])));
+
+        string GetFolder(string id) => parents.TryGetValue(id, out var parent) ? $"{GetFolder(parent)}/{paths[id]}" : paths[id];
+        static Func<Match, string> Group(int number) => found => found.Groups[number].Value;
     }
 
     [Theory]

@@ -25,6 +25,14 @@ internal static class Repository
                 .Order(StringComparer.Ordinal),
         ];
 
+    /// <summary>The folders of the projects in <c>src</c>. No project is inside another.</summary>
+    public static IReadOnlyList<string> SourceProjects { get; } =
+        [.. Files("src", ".csproj").Select(static path => Path.GetDirectoryName(path)!)];
+
+    /// <summary>Returns the folder of the project in <c>src</c> that contains a file.</summary>
+    public static string GetSourceProject(string path) =>
+        SourceProjects.Single(folder => path.StartsWith(folder + "/", StringComparison.Ordinal));
+
     /// <summary>Returns the text files under <paramref name="folder"/> that have the given extension.</summary>
     public static IEnumerable<string> Files(string folder, string extension) =>
         TextFiles.Where(

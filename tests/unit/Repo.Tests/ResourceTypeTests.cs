@@ -7,19 +7,19 @@ namespace Membership.Repo.Tests;
 public partial class ResourceTypeTests
 {
     private static readonly string Names = string.Join('|',
-        from path in Repository.Files("src/ResourceTypes", "Descriptor.cs")
+        from path in Repository.Files("src/Failover/ResourceTypes", "Descriptor.cs")
         from Match found in DescriptorName().Matches(Repository.Read(path))
         select found.Groups[1].Value);
 
     /// <summary>Comparisons of the same words in another meaning: the parameter ip of a fence agent, and the log format systemd.</summary>
     private static readonly string[] Homonyms =
-        ["src/Configuration/Parsing/SharedFenceDevices.cs", "src/Daemon/Infrastructure/CommandLine.cs"];
+        ["src/Configuration/File/Parsing/SharedFenceDevices.cs", "src/Programs/Daemon/Infrastructure/CommandLine.cs"];
 
     private static readonly Regex NameComparison = new(
         $$"""(?:[=!]=|\b(?:is|not|or|case)|Type:|Equals\(|Named\()\s*"(?:{{Names}})"|"(?:{{Names}})"\s*(?:[=!]=|=>|\b(?:when|or)\b)""");
 
     private static IEnumerable<string> Sources => Repository.Files("src", ".cs").Where(static path =>
-        !path.StartsWith("src/Import/", StringComparison.Ordinal) && !path.EndsWith("Descriptor.cs", StringComparison.Ordinal));
+        !path.StartsWith("src/Configuration/Importers/", StringComparison.Ordinal) && !path.EndsWith("Descriptor.cs", StringComparison.Ordinal));
 
     [Fact]
     public void No_code_compares_the_name_of_a_type() => Assert.Empty(Find(Sources.Except(Homonyms), NameComparison));

@@ -71,7 +71,7 @@ public partial class SourceTests
     public void Every_daemon_log_event_is_documented()
     {
         var page = Repository.Read("docs/reference/log-events.md");
-        var logged = Sources.Where(static path => path.StartsWith("src/Daemon/", StringComparison.Ordinal))
+        var logged = Sources.Where(static path => path.StartsWith("src/Programs/Daemon/", StringComparison.Ordinal))
             .SelectMany(path => EventId().Matches(Repository.Read(path)))
             .Select(static found => found.Groups["id"].Value)
             .ToList();
@@ -106,7 +106,7 @@ public partial class SourceTests
         var types =
             from path in Sources
             from Match found in OuterTypeName().Matches(Repository.Read(path))
-            group path.Split('/')[1] by found.Groups["name"].Value;
+            group Repository.GetSourceProject(path) by found.Groups["name"].Value;
 
         Assert.Empty(
             from type in types

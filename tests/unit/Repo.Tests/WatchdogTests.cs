@@ -32,7 +32,7 @@ public class WatchdogTests
         static IEnumerable<string> FindFilesContaining(string text) =>
             Repository.Files("src", ".cs").Where(path => Repository.Read(path).Contains(text, StringComparison.Ordinal));
 
-        Assert.Equal(["src/Keeper/Program.cs"], FindFilesContaining("new KernelWatchdogProvider("));
-        Assert.Equal(["src/Keeper/Watchdog/KernelWatchdog.cs"], FindFilesContaining("\"ioctl\""));
+        Assert.Equal(["src/Failover/Keeper/Program.cs"], FindFilesContaining("new KernelWatchdogProvider("));
+        Assert.Equal(["src/Failover/Keeper/Watchdog/KernelWatchdog.cs"], FindFilesContaining("\"ioctl\""));
     }
 }

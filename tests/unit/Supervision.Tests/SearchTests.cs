@@ -3,7 +3,7 @@ using Xunit;
 
 namespace Membership.Supervision.Tests;
 
-/// <summary>Searches for violations of the invariants in src/Supervision/README.md.</summary>
+/// <summary>Searches for violations of the invariants in src/Failover/Supervision/README.md.</summary>
 public sealed class SearchTests
 {
     [Fact]

@@ -1,6 +1,6 @@
 using Membership.Failover.Activity;
 using Membership.Failover.Fencing;
-using Membership.Failover.Placement;
+using Membership.Failover.Planner;
 using Membership.Failover.Table;
 using Membership.Links;
 using Membership.Quorum;

@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using Membership.Failover.Placement;
+using Membership.Failover.Planner;
 using Membership.Quorum;
 
 namespace Membership.Failover.Explanation;

@@ -1,5 +1,5 @@
 using Membership.Failover.Activity;
-using Membership.Failover.Placement;
+using Membership.Failover.Planner;
 using Membership.Links;
 
 namespace Membership.Failover.Lifecycle;

@@ -1,6 +1,6 @@
 using Membership.Links;
 
-namespace Membership.Failover.Placement;
+namespace Membership.Failover.Planner;
 
 /// <summary>A capacity of which a node has too little.</summary>
 /// <param name="Name">The capacity, such as <c>memory</c>.</param>

@@ -1,6 +1,6 @@
 using Membership.Links;
 
-namespace Membership.Failover.Placement;
+namespace Membership.Failover.Planner;
 
 /// <summary>A resource that runs on several nodes at once. Each of its copies is an instance that is pinned to one node.</summary>
 internal sealed class Clone(string name)

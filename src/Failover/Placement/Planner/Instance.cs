@@ -1,6 +1,6 @@
 using Membership.Links;
 
-namespace Membership.Failover.Placement;
+namespace Membership.Failover.Planner;
 
 /// <summary>The unit that is placed and granted, with its relations to others: a resource, or one copy of a clone.</summary>
 /// <remarks><see cref="ResourceRelations.Build"/> creates all instances together. They do not change once a table has them.</remarks>

@@ -1,6 +1,6 @@
 using Membership.Links;
 
-namespace Membership.Failover.Placement;
+namespace Membership.Failover.Planner;
 
 /// <summary>Finds the members that can run an instance or a group, given what has been placed so far, and why the others cannot.</summary>
 /// <param name="wishes">The wishes so far, by instance; null for an instance that is placed later.</param>

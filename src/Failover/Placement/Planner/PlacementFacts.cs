@@ -1,6 +1,6 @@
 using Membership.Links;
 
-namespace Membership.Failover.Placement;
+namespace Membership.Failover.Planner;
 
 /// <summary>A member of the view, as placement sees it.</summary>
 /// <param name="Node">The member.</param>

@@ -1,6 +1,6 @@
 using Membership.Links;
 
-namespace Membership.Failover.Placement;
+namespace Membership.Failover.Planner;
 
 /// <summary>Decides where all instances should be. It is a pure function, so every member gets the same result.</summary>
 /// <remarks>

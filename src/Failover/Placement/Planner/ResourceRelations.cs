@@ -1,4 +1,4 @@
-namespace Membership.Failover.Placement;
+namespace Membership.Failover.Planner;
 
 /// <summary>Creates the instances of resources, and resolves the names in their constraints.</summary>
 internal static class ResourceRelations

@@ -1,6 +1,6 @@
 using Membership.Links;
 
-namespace Membership.Failover.Placement;
+namespace Membership.Failover.Planner;
 
 /// <summary>Why an instance should be where it should be. The values are replicated, so they are never renumbered.</summary>
 internal enum PlacementCause : byte

@@ -1,7 +1,7 @@
 using Membership.Failover.Activity;
 using Membership.Failover.Fencing;
 using Membership.Failover.Lifecycle;
-using Membership.Failover.Placement;
+using Membership.Failover.Planner;
 using Membership.Failover.Replicas;
 using Membership.Quorum;
 

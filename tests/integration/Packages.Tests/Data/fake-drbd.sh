@@ -2,7 +2,7 @@
 # Prepares the DRBD stand-in for one node. Put DIRECTORY first in the PATH of the node's daemon. Existing metadata is kept.
 #   fake-drbd.sh REPOSITORY DIRECTORY KEEPER_DIRECTORY
 set -euo pipefail
-repository=$1 directory=$2 handler="$1/src/Keeper/Drbd/drbd-fence-peer $3"
+repository=$1 directory=$2 handler="$1/src/Failover/Keeper/Drbd/drbd-fence-peer $3"
 mkdir -p "$directory"
 cd "$directory"
 for program in drbdadm drbdsetup drbdmeta; do

@@ -54,12 +54,12 @@ internal static class ProgramsUnderTest
 
     private static string PathOf(string program) => program switch
     {
-        "mbr" => Environment.GetEnvironmentVariable("MBR") ?? ExecutablesUnderTest.GetProjectOutput("Cli", program),
-        "membershipd" => Environment.GetEnvironmentVariable("MEMBERSHIPD") ?? ExecutablesUnderTest.GetProjectOutput("Daemon", program),
+        "mbr" => Environment.GetEnvironmentVariable("MBR") ?? ExecutablesUnderTest.GetProjectOutput("Programs/Cli", program),
+        "membershipd" => Environment.GetEnvironmentVariable("MEMBERSHIPD") ?? ExecutablesUnderTest.GetProjectOutput("Programs/Daemon", program),
         // The launchers' build has the keeper next to the daemon's folder.
         _ => Path.GetFullPath(Path.Combine(PathOf("membershipd"), "..", "..", program, program)) is var sibling && File.Exists(sibling)
             ? sibling
-            : ExecutablesUnderTest.GetProjectOutput("Keeper", program),
+            : ExecutablesUnderTest.GetProjectOutput("Failover/Keeper", program),
     };
 
     private sealed class ProgramLoadContext(string folder) : AssemblyLoadContext

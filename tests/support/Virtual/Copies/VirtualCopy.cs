@@ -4,7 +4,7 @@ using Membership.KeeperContract;
 namespace Membership.Virtual;
 
 /// <summary>
-/// A database with synchronous replication on one host, and the keeper's part in driving it, as src/Keeper/Replicas does.
+/// A database with synchronous replication on one host, and the keeper's part in driving it, as src/Failover/Keeper/Replicas does.
 /// </summary>
 /// <remarks>
 /// The database keeps running while its keeper is frozen or dead. A wider wait set takes effect late, as PostgreSQL's does. A rewind first

@@ -6,7 +6,7 @@ using Membership.Quorum;
 
 namespace Membership.Virtual;
 
-/// <summary>Performs a host's distribution tasks one at a time, as src/Daemon/Distribution does. A crash can follow any write.</summary>
+/// <summary>Performs a host's distribution tasks one at a time, as the daemon does. A crash can follow any write.</summary>
 internal sealed class VirtualInstaller(SimulatedCluster world, SimulatedHost host, ManagedCluster cluster)
 {
     private readonly Dictionary<string, Bundle> _stored = [];

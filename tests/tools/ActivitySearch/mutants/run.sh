@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Removes one clause at a time from a temporary copy of src/Failover/Activity, and checks that the short search fails.
+# Removes one clause at a time from a temporary copy of src/Failover/Placement/Activity, and checks that the short search fails.
 #   tests/tools/ActivitySearch/mutants/run.sh [--check] [NAME...]
 #
 #   --check   only check that each patch still applies
@@ -60,8 +60,8 @@ for patch in "${patches[@]}"; do
     patch -p1 -s -F0 < "$patch"
     build src/Quorum --no-restore --no-dependencies
     cp "src/Quorum/$output"/Membership.Quorum.{dll,pdb} "$project/$output/"
-    build src/Failover --no-restore --no-dependencies
-    cp "src/Failover/$output"/Membership.Failover.{dll,pdb} "$project/$output/"
+    build src/Failover/Placement --no-restore --no-dependencies
+    cp "src/Failover/Placement/$output"/Membership.Failover.{dll,pdb} "$project/$output/"
     search "$patch" || true
     if finding=$(grep -m1 -oP '^FAILED \K.*' search.log); then
         passed=$((passed + 1))
