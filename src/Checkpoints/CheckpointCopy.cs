@@ -1,6 +1,6 @@
 using Membership.Links;
 
-namespace Membership.Node.Checkpoints;
+namespace Membership.Checkpoints;
 
 /// <summary>This node's table in memory and on disk. One write is in progress at a time, and takes all changes since the last.</summary>
 internal sealed class CheckpointCopy(StoredCheckpoints? stored, bool isFileDamaged)

@@ -1,7 +1,7 @@
 using System.Text;
 using Membership.Quorum;
 
-namespace Membership.Node.Checkpoints;
+namespace Membership.Checkpoints;
 
 /// <summary>One checkpoint. Nobody may modify its value.</summary>
 public sealed record CheckpointEntry(string Name, byte[] Value, ulong Version, ulong Token)

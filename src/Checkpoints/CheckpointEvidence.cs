@@ -1,9 +1,8 @@
-using Membership.Failover;
 using Membership.Links;
 using Membership.Quorum;
 using Membership.Totem;
 
-namespace Membership.Node.Checkpoints;
+namespace Membership.Checkpoints;
 
 /// <summary>What the members of one view have said about their disks, and the quorums that follow from it.</summary>
 internal sealed class CheckpointEvidence(View view)
@@ -61,7 +60,7 @@ internal sealed class CheckpointEvidence(View view)
         IsWriteQuorum(voters, quorum, Reports.ContainsKey)
             ? null
             : new CheckpointWait(
-                quorum.Flags.Contains("two-node") && voters[^1].IsPair ? CheckpointWaitReason.PeerOff : CheckpointWaitReason.WriteQuorum,
+                quorum.IsTwoNode && voters[^1].IsPair ? CheckpointWaitReason.PeerOff : CheckpointWaitReason.WriteQuorum,
                 [.. ListNodes(voters).Where(node => !Reports.ContainsKey(node))]);
 
     public bool IsDurable(ulong step, IReadOnlyList<RecordVoters> voters, QuorumState quorum) =>

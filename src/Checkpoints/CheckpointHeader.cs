@@ -1,7 +1,6 @@
-using Membership.Failover;
 using Membership.Quorum;
 
-namespace Membership.Node.Checkpoints;
+namespace Membership.Checkpoints;
 
 /// <summary>A table without its entries: how new it is, and whose disks count.</summary>
 /// <param name="Branch">Rises when an operator accepts a loss (C7).</param>

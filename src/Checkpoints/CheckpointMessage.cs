@@ -1,15 +1,11 @@
-using Membership.Failover;
 using Membership.Quorum;
 using Membership.Totem;
 
-namespace Membership.Node.Checkpoints;
+namespace Membership.Checkpoints;
 
 /// <summary>A message of the checkpoint protocol. It counts only in the regular view in which it was sent.</summary>
 internal abstract record CheckpointMessage
 {
-    /// <summary>The first byte, which tells these messages from the others of the quorum service.</summary>
-    public const byte Marker = 14;
-
     private CheckpointMessage()
     {
     }
@@ -28,7 +24,7 @@ internal abstract record CheckpointMessage
     public byte[] Encode(RingId ring)
     {
         var writer = new StateWriter();
-        writer.WriteByte(Marker);
+        writer.WriteByte(QuorumServiceRanges.Checkpoints);
         writer.WriteRingId(ring);
         Write(writer);
         return writer.ToArray();

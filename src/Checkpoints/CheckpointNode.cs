@@ -3,7 +3,7 @@ using Membership.Quorum;
 using Membership.Replication;
 using Membership.Totem;
 
-namespace Membership.Node.Checkpoints;
+namespace Membership.Checkpoints;
 
 /// <summary>One node's part in keeping the checkpoints. docs/internals/protocol/checkpoints.md has the rules C1 to C8.</summary>
 /// <remarks>It reads the other layers, and none of them waits for it. It sends and stores nothing until a client asks.</remarks>
@@ -14,8 +14,8 @@ public sealed class CheckpointNode
 
     private readonly ViewMember _self;
     private readonly CheckpointCopy _copy;
-    private readonly ResourceReplica _resources;
-    private readonly LayerEffectRouter _router;
+    private readonly ICheckpointFacts _facts;
+    private readonly ICheckpointEffects _effects;
     private readonly PendingCheckpointRequests _requests = new();
     private View? _regularView;
     private CheckpointView? _view;
@@ -23,20 +23,19 @@ public sealed class CheckpointNode
     private LogPosition _settledResources;
     private bool _hasNews;
 
-    internal CheckpointNode(NodeStartOptions start, ResourceReplica resources, LayerEffectRouter router)
-    {
-        _self = new ViewMember(start.Totem.Self, start.Incarnation.ShortId);
-        (_copy, _resources, _router) = (new CheckpointCopy(start.Checkpoints, start.AreCheckpointsDamaged), resources, router);
-    }
+    /// <param name="stored">What an earlier incarnation last persisted, or null.</param>
+    /// <param name="isDamaged">An earlier incarnation persisted a table that cannot be read.</param>
+    public CheckpointNode(ViewMember self, StoredCheckpoints? stored, bool isDamaged, ICheckpointFacts facts, ICheckpointEffects effects) =>
+        (_self, _copy, _facts, _effects) = (self, new CheckpointCopy(stored, isDamaged), facts, effects);
 
     /// <summary>True while a node that leaves could still be needed to move the table to the cluster's voters (C5).</summary>
     public bool AreVotersChanging => IsQuorumCurrent && FindClusterWait() is null && _view?.AreVotersChanging(Quorum) == true;
 
-    internal Instant NextDeadline => _requests.NextDeadline;
+    public Instant NextDeadline => _requests.NextDeadline;
 
-    internal long MalformedCount { get; private set; }
+    public long MalformedCount { get; private set; }
 
-    private QuorumState Quorum => _router.ReportedQuorum;
+    private QuorumState Quorum => _facts.Quorum;
 
     private bool IsQuorumCurrent => _regularView is not null && !Quorum.IsSynchronizing && Quorum.View?.Id == _regularView.Id;
 
@@ -53,33 +52,35 @@ public sealed class CheckpointNode
         { IsNeededAfterRemoval = IsNeededAfterRemoval }
         : null;
 
-    internal void Request(Instant now, CheckpointRequest request, Action<CheckpointResult> done)
+    /// <summary>Submits a client's request. <paramref name="done"/> is called once, within <see cref="Patience"/>.</summary>
+    public void Request(Instant now, CheckpointRequest request, Action<CheckpointResult> done)
     {
         _hasNews = true;
         _requests.Add(now, request, done);
     }
 
-    internal void OnPersisted()
+    /// <summary>Reports that the table from <see cref="ICheckpointEffects.Persist"/> is durable.</summary>
+    public void OnPersisted()
     {
         _hasNews = true;
         _copy.EndWrite();
     }
 
-    internal void OnDeparting() => _copy.IsDeparting = true;
+    public void OnDeparting() => _copy.IsDeparting = true;
 
-    internal void OnView(View view)
+    public void OnView(View view)
     {
         (_regularView, _view, _hasNews) = (view.IsTransitional ? null : view, null, true);
         _requests.OnViewEnded();
     }
 
-    internal void OnMessage(NodeId sender, ReadOnlySpan<byte> payload)
+    public void OnMessage(NodeId sender, ReadOnlySpan<byte> payload)
     {
         var message = CheckpointMessage.Decode(payload, out var ring);
         if (message is null) MalformedCount++;
         if (message is null || ring != _regularView?.Id.Ring || Quorum.ProtocolVersion < ProtocolFeatures.Checkpoints) return;
         _hasNews = true;
-        _view ??= new CheckpointView(_self, _regularView, _copy, _router);
+        _view ??= new CheckpointView(_self, _regularView, _copy, _effects);
         if (message is not CheckpointMessage.Request request) _view.OnMessage(sender, message);
         else if (sender == _self.Node)
         {
@@ -90,28 +91,28 @@ public sealed class CheckpointNode
     }
 
     /// <summary>Sends, stores and answers whatever is due. Returns false if nothing has happened since the last call.</summary>
-    internal bool Settle(Instant now)
+    public bool Settle(Instant now)
     {
         if (!IsUsed && _view is null && _requests.Count == 0) return false;
-        if (!_hasNews && ReferenceEquals(_settledQuorum, Quorum) && _settledResources == _resources.Replication.Position
+        if (!_hasNews && ReferenceEquals(_settledQuorum, Quorum) && _settledResources == _facts.ResourcePosition
             && now < NextDeadline)
             return false;
-        (_hasNews, _settledQuorum, _settledResources) = (false, Quorum, _resources.Replication.Position);
+        (_hasNews, _settledQuorum, _settledResources) = (false, Quorum, _facts.ResourcePosition);
         if (FindClusterWait() is { } wait) _requests.FailUntil(Instant.Never, wait);
         else if (_regularView is { } view && IsQuorumCurrent) Advance(now, view);
         if (now >= NextDeadline)
             _requests.FailUntil(now, _view?.FindLateDisks(Quorum) ?? new CheckpointWait(CheckpointWaitReason.ViewChange, []));
-        if (_copy.BeginWrite(now) is { } stored) _router.PersistCheckpoints(stored);
+        if (_copy.BeginWrite(now) is { } stored) _effects.Persist(stored);
         return true;
     }
 
     private void Advance(Instant now, View view)
     {
         // The resource table must first have noted that the members are no longer off.
-        var resources = _resources.Replication;
-        if (!resources.IsPrimary && resources.Position != default) return;
-        _view ??= new CheckpointView(_self, view, _copy, _router);
-        if (resources.IsPrimary) _view.Evidence.Off.UnionWith(((IReplicatedTable)_resources.Failover).ConfirmedDown);
+        var confirmedDown = _facts.ConfirmedDown;
+        if (confirmedDown is null && _facts.ResourcePosition != default) return;
+        _view ??= new CheckpointView(_self, view, _copy, _effects);
+        if (confirmedDown is not null) _view.Evidence.Off.UnionWith(confirmedDown);
         _view.Advance(now, Quorum);
         _requests.Answer(_view, Quorum);
         if (_requests.Count > 0) _requests.Send(_view, Quorum, _view.FindWait(now, Quorum));

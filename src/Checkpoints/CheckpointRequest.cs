@@ -1,6 +1,6 @@
 using Membership.Quorum;
 
-namespace Membership.Node.Checkpoints;
+namespace Membership.Checkpoints;
 
 /// <summary>What a request asks for. The values are part of the wire format.</summary>
 public enum CheckpointAction : byte

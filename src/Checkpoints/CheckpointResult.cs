@@ -1,4 +1,4 @@
-namespace Membership.Node.Checkpoints;
+namespace Membership.Checkpoints;
 
 /// <summary>How a request has ended.</summary>
 public enum CheckpointOutcome

@@ -1,4 +1,4 @@
-namespace Membership.Node.Checkpoints;
+namespace Membership.Checkpoints;
 
 /// <summary>The state of the checkpoints as one node sees it.</summary>
 /// <param name="Wait">Null if requests are answered, or are about to be.</param>

@@ -1,8 +1,7 @@
 using System.Text;
-using Membership.Failover;
 using Membership.Quorum;
 
-namespace Membership.Node.Checkpoints;
+namespace Membership.Checkpoints;
 
 /// <summary>All checkpoints, sorted by name. Immutable, so that the host can encode and store it on another thread.</summary>
 public sealed class CheckpointTable

@@ -1,7 +1,7 @@
 using Membership.Links;
 using Membership.Quorum;
 
-namespace Membership.Node.Checkpoints;
+namespace Membership.Checkpoints;
 
 /// <summary>Carries the donor's table to the members, one chunk at a time, because locks share the send queue.</summary>
 internal sealed class CheckpointTransfer

@@ -1,15 +1,14 @@
-using Membership.Failover;
 using Membership.Links;
 using Membership.Quorum;
 using Membership.Totem;
 
-namespace Membership.Node.Checkpoints;
+namespace Membership.Checkpoints;
 
 /// <summary>The protocol within one regular view: the members report, adopt the newest table, change it and store it.</summary>
 /// <remarks>
 /// Only ordered messages change the table. Decisions that need the quorum state are made by one member, the donor, and then multicast.
 /// </remarks>
-internal sealed class CheckpointView(ViewMember self, View view, CheckpointCopy copy, LayerEffectRouter router)
+internal sealed class CheckpointView(ViewMember self, View view, CheckpointCopy copy, ICheckpointEffects effects)
 {
     private readonly CheckpointTransfer _transfer = new();
     private bool _hasReported;
@@ -58,7 +57,7 @@ internal sealed class CheckpointView(ViewMember self, View view, CheckpointCopy 
         : null;
 
     /// <summary>Sends a message. Only a request needs safe delivery, which proves that the view still existed (C2).</summary>
-    public void Send(CheckpointMessage message) => router.SubmitCheckpointMessage(
+    public void Send(CheckpointMessage message) => effects.Submit(
         message.Encode(view.Id.Ring), message is CheckpointMessage.Request ? DeliveryLevel.Safe : DeliveryLevel.Agreed);
 
     /// <summary>Executes a request, and returns the step that must be durable before the answer. Null if no table is in use.</summary>
@@ -149,7 +148,7 @@ internal sealed class CheckpointView(ViewMember self, View view, CheckpointCopy 
     {
         (copy.Table, copy.HasAdopted, _isAdopted) = (table, true, true);
         if (view.Members.Count == 1) copy.WantsMark = true;
-        if (table.Header.Era > view.Id.Ring.Sequence) router.EraBegan(table.Header.Era);
+        if (table.Header.Era > view.Id.Ring.Sequence) effects.EraBegan(table.Header.Era);
         RecordGrant();
     }
 

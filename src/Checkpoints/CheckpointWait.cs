@@ -1,6 +1,6 @@
 using Membership.Links;
 
-namespace Membership.Node.Checkpoints;
+namespace Membership.Checkpoints;
 
 /// <summary>What keeps a node from answering.</summary>
 public enum CheckpointWaitReason

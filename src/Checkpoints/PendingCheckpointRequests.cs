@@ -1,8 +1,7 @@
-using Membership.Failover;
 using Membership.Links;
 using Membership.Quorum;
 
-namespace Membership.Node.Checkpoints;
+namespace Membership.Checkpoints;
 
 /// <summary>The requests of this node's clients, from their arrival until the disks allow an answer (C2).</summary>
 internal sealed class PendingCheckpointRequests

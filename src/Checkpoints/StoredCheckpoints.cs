@@ -1,6 +1,6 @@
 using Membership.Quorum;
 
-namespace Membership.Node.Checkpoints;
+namespace Membership.Checkpoints;
 
 /// <summary>What a node keeps on its disk.</summary>
 /// <param name="IsMarked">The node stored the table in a view of its own, and has reported to no other node since (C6).</param>

@@ -1,5 +1,5 @@
+using Membership.Checkpoints;
 using Membership.Links;
-using Membership.Node.Checkpoints;
 using Membership.Quorum;
 using Membership.Replication;
 

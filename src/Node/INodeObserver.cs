@@ -1,8 +1,8 @@
 using Membership.Cpg;
+using Membership.Distribution;
 using Membership.Dlm;
 using Membership.Failover;
 using Membership.Links;
-using Membership.Node.Distribution;
 using Membership.Quorum;
 using Membership.Replication;
 using Membership.Totem;

@@ -1,8 +1,8 @@
+using Membership.Checkpoints;
 using Membership.Cpg;
+using Membership.Distribution;
 using Membership.Failover;
 using Membership.Links;
-using Membership.Node.Checkpoints;
-using Membership.Node.Distribution;
 using Membership.Quorum;
 using Membership.Replication;
 using Membership.Totem;
@@ -16,7 +16,7 @@ namespace Membership.Node;
 internal sealed class LayerEffectRouter(
     NodeId self, LinkLayer links, TotemNode totem, QuorumNode quorum, CpgNode groups, TableReplica[] replicas, NodeTable nodes,
     DecisionLog? decisions, PersistedTableState? tableRecord = null)
-    : ILinkEffects, IQuorumMargin, ITotemEffects, IQuorumEffects, ICpgEffects
+    : ILinkEffects, IQuorumMargin, ITotemEffects, IQuorumEffects, ICpgEffects, IDistributionEffects
 {
     /// <summary>
     /// Client messages are rejected while the send queue holds this many bytes, or one token visit's worth if that is more. This bounds how
@@ -250,7 +250,7 @@ internal sealed class LayerEffectRouter(
     /// </remarks>
     private static bool IsEssentialMessage(byte service, byte[] payload) =>
         service == RingServiceId.Quorum
-        && (payload[0] < ReplicationOptions.FirstResourceMessageKind || ReplicationNode.IsStateReport(payload));
+        && (payload[0] < QuorumServiceRanges.Resources || ReplicationNode.IsStateReport(payload));
 
     private void NotifyReplicas(QuorumState state)
     {
@@ -340,10 +340,10 @@ internal sealed class LayerEffectRouter(
                 DeliveredKinds |= replica.DeliveryKind;
                 replica.OnMessage(_now, delivery, payload);
                 break;
-            case RingServiceId.Quorum when payload is [CheckpointMessage.Marker, ..]:
+            case RingServiceId.Quorum when payload is [QuorumServiceRanges.Checkpoints, ..]:
                 Checkpoints?.OnMessage(delivery.Sender, payload);
                 break;
-            case RingServiceId.Quorum when payload is [DistributionMessage.Marker, ..]:
+            case RingServiceId.Quorum when payload is [QuorumServiceRanges.Distribution, ..]:
                 Distributor.OnMessage(_now, delivery.Sender, payload);
                 break;
             case RingServiceId.Quorum:
@@ -427,9 +427,18 @@ internal sealed class LayerEffectRouter(
 
     void IQuorumEffects.ChangeDone(ulong tag, NodeText? error)
     {
-        if (tag >= ApplyCoordinator.FirstQuorumTag) Distributor.OnCommitDone(error);
+        if (tag >= ConfigurationDistributor.FirstQuorumTag) Distributor.OnCommitDone(error);
         else _host.Observer.QuorumChangeDone(tag, error);
     }
+
+    void IDistributionEffects.Submit(ReadOnlySpan<byte> payload) => ((IQuorumEffects)this).Submit(payload);
+
+    void IDistributionEffects.RequestQuorumChange(Instant now, QuorumChange change, ulong tag) =>
+        quorum.RequestChange(now, change, tag, this);
+
+    void IDistributionEffects.RunTask(DistributionTask task) => _host.Observer.RunDistributionTask(task);
+
+    void IDistributionEffects.ApplyDone(ApplyResult result) => _host.Observer.ApplyDone(result);
 
     SubmitResult ICpgEffects.Submit(ReadOnlySpan<byte> header, ReadOnlySpan<byte> payload, DeliveryLevel level) =>
         SubmitClientMessage(header, payload, level, RingServiceId.Groups);

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using Membership.Dlm;
 using Membership.Links;
+using Membership.Quorum;
 using Membership.Replication;
 using Membership.Totem;
 
@@ -38,7 +39,7 @@ internal sealed class LockReplica : TableReplica, ILockEffects
 
     public override ReplicationNode Replication { get; }
 
-    public override byte FirstMessageKind => ReplicationOptions.FirstLockMessageKind;
+    public override byte FirstMessageKind => QuorumServiceRanges.Locks;
 
     public override DeliveryKinds DeliveryKind => DeliveryKinds.Locks;
 

@@ -1,9 +1,9 @@
 using System.Runtime.CompilerServices;
+using Membership.Checkpoints;
 using Membership.Cpg;
+using Membership.Distribution;
 using Membership.Failover;
 using Membership.Links;
-using Membership.Node.Checkpoints;
-using Membership.Node.Distribution;
 using Membership.Quorum;
 using Membership.Replication;
 using Membership.Totem;
@@ -117,7 +117,9 @@ public sealed partial class MembershipNode : IDisposable
             start.Totem.Self, _links, _totem, _quorum, _groups, _replicas, start.Totem.Nodes, start.DecisionRecorder,
             start.PersistedTables);
         _links.QuorumMargin = _wiring;
-        _wiring.Checkpoints = Checkpoints = new CheckpointNode(start, _resources, _wiring);
+        var adapter = new CheckpointAdapter(_wiring, _resources);
+        _wiring.Checkpoints = Checkpoints = new CheckpointNode(
+            new ViewMember(start.Totem.Self, start.Incarnation.ShortId), start.Checkpoints, start.AreCheckpointsDamaged, adapter, adapter);
         SetStallThresholds(start.Totem);
     }
 

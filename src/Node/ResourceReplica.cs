@@ -1,5 +1,6 @@
 using Membership.Failover;
 using Membership.Links;
+using Membership.Quorum;
 using Membership.Replication;
 
 namespace Membership.Node;
@@ -30,7 +31,7 @@ internal sealed class ResourceReplica : TableReplica, IFailoverEffects
 
     public override ReplicationNode Replication { get; }
 
-    public override byte FirstMessageKind => ReplicationOptions.FirstResourceMessageKind;
+    public override byte FirstMessageKind => QuorumServiceRanges.Resources;
 
     public override DeliveryKinds DeliveryKind => DeliveryKinds.Resources;
 

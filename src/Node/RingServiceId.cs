@@ -6,7 +6,7 @@ public static class RingServiceId
     /// <summary>Raw ring messages, used by tools and tests.</summary>
     public const byte Raw = 0;
 
-    /// <summary>Quorum reports and quorum changes. Replication shares this service.</summary>
+    /// <summary>Quorum and four other protocols. <see cref="Membership.Quorum.QuorumServiceRanges"/> lists them.</summary>
     public const byte Quorum = 1;
 
     /// <summary>Process groups.</summary>

@@ -59,7 +59,7 @@ public sealed partial class QuorumNode
             IsQuorate = false,
             Explanation = $"{NodeText.FromNodeList(older)} {(older.Length == 1 ? "runs" : "run")} an older release with a protocol version "
                 + $"below {_oldestProtocolVersion}, which this release does not support",
-            Flags = [],
+            Conditions = QuorumConditions.None,
         };
         PublishState(CreateState(_view, decision, isSynchronizing: true) with { RefusedMembers = older }, effects);
     }

@@ -345,7 +345,7 @@ public sealed partial class QuorumNode
         Record.Epoch,
         isSynchronizing,
         _grantHolders.Count > 0,
-        decision.Flags)
+        decision.Conditions)
     {
         Lease = decision.IsQuorate ? _lease : null,
         WitnessGrantHolders = [.. _grantHolders],
@@ -374,7 +374,7 @@ public sealed partial class QuorumNode
             && state.Votes == State.Votes
             && state.Needed == State.Needed && state.Expected == State.Expected && state.Reason == State.Reason
             && state.IsSynchronizing == State.IsSynchronizing
-            && state.Members.SequenceEqual(State.Members) && state.Flags.SequenceEqual(State.Flags)
+            && state.Members.SequenceEqual(State.Members) && state.Conditions == State.Conditions
             && ReferenceEquals(state.Lease, State.Lease) && state.ProtocolVersion == State.ProtocolVersion
             && state.IsProtocolUpgradePending == State.IsProtocolUpgradePending
             && state.OutdatedMembers.SequenceEqual(State.OutdatedMembers)

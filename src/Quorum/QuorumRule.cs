@@ -7,9 +7,9 @@ namespace Membership.Quorum;
 /// <param name="Needed">The votes required for quorum.</param>
 /// <param name="Expected">The expected votes of the whole cluster, including the witness.</param>
 /// <param name="Explanation">A sentence that explains the result.</param>
-/// <param name="Flags">Keywords for the options and conditions that apply, such as two-node.</param>
+/// <param name="Conditions">The options and circumstances under which the decision was made.</param>
 public sealed record QuorumDecision(
-    bool IsQuorate, ulong Votes, ulong Needed, ulong Expected, NodeText Explanation, IReadOnlyList<string> Flags)
+    bool IsQuorate, ulong Votes, ulong Needed, ulong Expected, NodeText Explanation, QuorumConditions Conditions)
 {
     /// <summary><see cref="Explanation"/> with numeric node ids.</summary>
     public string Reason => Explanation.ToString();
@@ -119,13 +119,13 @@ public static class QuorumRule
     private static QuorumDecision Describe(QuorumInput input, VoteCount count)
     {
         var options = GetEffectiveOptions(input, count.Voting);
-        var flags = BuildFlags(options, count.Voting, count.IsWitnessGranted);
-        if (count.IsTieWon) flags.Add("tie-broken");
-        if (count.IgnoresFresh) flags.Add("no-record");
+        var conditions = FindConditions(options, count.Voting, count.IsWitnessGranted);
+        if (count.IsTieWon) conditions |= QuorumConditions.TieBroken;
+        if (count.IgnoresFresh) conditions |= QuorumConditions.NoRecord;
         var votes = $"{count.Votes} of {count.Expected} votes, need {count.Needed}";
         var reason = BuildReason(input, options, count.Voting, count.IsWitnessGranted, votes, count.IgnoresFresh);
         if (count.IsTie) Append(reason, count.TieBreakerNode, count.IsTieWon);
-        return new QuorumDecision(count.IsEnough, count.Votes, count.Needed, count.Expected, NodeText.Join("; ", reason), flags);
+        return new QuorumDecision(count.IsEnough, count.Votes, count.Needed, count.Expected, NodeText.Join("; ", reason), conditions);
     }
 
     /// <summary>
@@ -157,7 +157,7 @@ public static class QuorumRule
         IsQuorate = false,
         Explanation = $"{decision.Explanation}; waiting for all nodes (wait_for_all): "
             + $"since they started, these daemons have seen neither all nodes nor a quorate partition",
-        Flags = [.. decision.Flags, "waiting-for-all"],
+        Conditions = decision.Conditions | QuorumConditions.WaitingForAll,
     };
 
     private static QuorumDecision AsBlocked(QuorumInput input, QuorumDecision decision)
@@ -189,20 +189,20 @@ public static class QuorumRule
         }
     }
 
-    private static List<string> BuildFlags(QuorumOptions options, VotingConfiguration voting, bool isWitnessGranted)
+    private static QuorumConditions FindConditions(QuorumOptions options, VotingConfiguration voting, bool isWitnessGranted)
     {
-        List<string> flags = [];
-        if (options.Mode == QuorumMode.TwoNode) flags.Add("two-node");
-        if (options.Mode == QuorumMode.LastManStanding) flags.Add("last-man-standing");
-        if (options.WaitForAll) flags.Add("wait-for-all");
-        if (options.TieBreaker != TieBreakerKind.None) flags.Add("tie-breaker");
-        if (options.AllowDownscale) flags.Add("allow-downscale");
-        if (options.TrackExpectedVotes) flags.Add("expected-votes-tracking");
-        if (options.Witness != WitnessAlgorithm.None) flags.Add("witness");
-        if (isWitnessGranted) flags.Add("witness-granted");
-        if (voting.Votes.Count > 0) flags.Add("votes-changed");
-        if (voting.Expected != 0) flags.Add("expected-votes-changed");
-        return flags;
+        var conditions = QuorumConditions.None;
+        if (options.Mode == QuorumMode.TwoNode) conditions |= QuorumConditions.TwoNode;
+        if (options.Mode == QuorumMode.LastManStanding) conditions |= QuorumConditions.LastManStanding;
+        if (options.WaitForAll) conditions |= QuorumConditions.WaitForAll;
+        if (options.TieBreaker != TieBreakerKind.None) conditions |= QuorumConditions.TieBreaker;
+        if (options.AllowDownscale) conditions |= QuorumConditions.AllowDownscale;
+        if (options.TrackExpectedVotes) conditions |= QuorumConditions.ExpectedVotesTracking;
+        if (options.Witness != WitnessAlgorithm.None) conditions |= QuorumConditions.Witness;
+        if (isWitnessGranted) conditions |= QuorumConditions.WitnessGranted;
+        if (voting.Votes.Count > 0) conditions |= QuorumConditions.VotesChanged;
+        if (voting.Expected != 0) conditions |= QuorumConditions.ExpectedVotesChanged;
+        return conditions;
     }
 
     private static List<NodeText> BuildReason(

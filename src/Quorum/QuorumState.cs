@@ -19,7 +19,7 @@ public readonly record struct QuorumMember(NodeId Node, ulong Votes, bool IsPres
 /// True while the members' reports are being exchanged. Meanwhile quorum can be kept or lost, but not gained.
 /// </param>
 /// <param name="WitnessGranted">True if <paramref name="Votes"/> includes the witness's votes.</param>
-/// <param name="Flags">Keywords for the options and conditions that apply, such as wait-for-all or two-node.</param>
+/// <param name="Conditions">The options and circumstances under which the decision was made.</param>
 public sealed record QuorumState(
     View? View,
     bool IsQuorate,
@@ -31,10 +31,13 @@ public sealed record QuorumState(
     ulong Epoch,
     bool IsSynchronizing,
     bool WitnessGranted,
-    IReadOnlyList<string> Flags)
+    QuorumConditions Conditions)
 {
     /// <summary><see cref="Explanation"/> with numeric node ids, for logs and traces.</summary>
     public string Reason => Explanation.ToString();
+
+    /// <inheritdoc cref="QuorumConditions.TwoNode"/>
+    public bool IsTwoNode => Conditions.HasFlag(QuorumConditions.TwoNode);
 
     /// <summary>True if no member has ever been in a quorate view. Such a cluster waits for all of its nodes.</summary>
     public bool IsFirstStart => Epoch == 0 && !IsQuorate;
@@ -163,7 +166,7 @@ public sealed record QuorumState(
         }
 
         var others = Expected - Math.Min(excluded, Expected);
-        return others >= Needed || (Flags.Contains("tie-breaker") && others * 2 == Expected);
+        return others >= Needed || (Conditions.HasFlag(QuorumConditions.TieBreaker) && others * 2 == Expected);
     }
 }
 

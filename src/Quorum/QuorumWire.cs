@@ -2,11 +2,11 @@ using Membership.Links;
 
 namespace Membership.Quorum;
 
-/// <summary>The message types of the quorum service.</summary>
+/// <summary>The messages of quorum. They must stay below <see cref="QuorumServiceRanges.Checkpoints"/>.</summary>
 internal enum QuorumMessageKind : byte
 {
     /// <summary>A <see cref="FullReport"/> without voter sets. Only daemons that predate them send it, and they are refused.</summary>
-    Report = 1,
+    Report = QuorumServiceRanges.Quorum,
 
     /// <summary>A proposal to change the voting configuration or to end wait-for-all.</summary>
     Propose = 2,
@@ -41,8 +41,6 @@ internal enum QuorumMessageKind : byte
     /// grant.
     /// </summary>
     LastGrantElsewhere = 10,
-
-    // The value 14 marks the messages of checkpoints, and 15 those that distribute configuration bundles.
 }
 
 /// <summary>The kind of change that a proposal requests.</summary>

@@ -1,12 +1,13 @@
 using Membership.Links;
-using Membership.Quorum;
 
-namespace Membership.Failover;
+namespace Membership.Quorum;
 
-/// <summary>The votes that decide when an <see cref="InSyncRecord"/> is durable, and when a view cannot have missed one.</summary>
+/// <summary>
+/// The votes that decide when a record (an in-sync record or the table of checkpoints) is durable, and when a view cannot have missed one.
+/// </summary>
 /// <remarks>
 /// A record has voters of its own, because an operator can give a partition quorum that shares no node with the previous quorum. The
-/// primary makes them follow the cluster's voters by joint consensus.
+/// record's writer makes them follow the cluster's voters by joint consensus.
 /// </remarks>
 /// <param name="Votes">Twice the votes of each node, plus one for the tie-breaker node, in ascending node order.</param>
 /// <param name="WitnessVotes">Twice the votes of the witness, which stores no record; at most those of all nodes.</param>
@@ -25,7 +26,7 @@ public sealed record RecordVoters(IReadOnlyList<(NodeId Node, ulong Votes)> Vote
 
         // An operator may leave the nodes fewer votes than the witness. If it were a majority alone, all nodes would be no read quorum.
         var nodeVotes = quorum.Members.Aggregate(0UL, static (sum, member) => sum + member.Votes);
-        return new RecordVoters([.. votes], 2 * Math.Min(quorum.WitnessVotes, nodeVotes), quorum.Flags.Contains("two-node"));
+        return new RecordVoters([.. votes], 2 * Math.Min(quorum.WitnessVotes, nodeVotes), quorum.IsTwoNode);
     }
 
     /// <summary>Returns true if a record is durable once exactly these nodes have stored it.</summary>

@@ -88,7 +88,7 @@ public sealed partial class ReplicationNode
 
     /// <summary>Returns true if a resource or lock replication message is a state exchange report.</summary>
     public static bool IsStateReport(ReadOnlySpan<byte> message) =>
-        (MessageKind)(message[0] % ReplicationOptions.FirstResourceMessageKind) is MessageKind.Report or MessageKind.VersionedOffset;
+        (MessageKind)(message[0] % QuorumServiceRanges.TableRangeLength) is MessageKind.Report or MessageKind.VersionedOffset;
 
     /// <summary>Records the startup time. A previous incarnation may have renewed a lease until this instant.</summary>
     public void Start(Instant now) => _startedAt = now;

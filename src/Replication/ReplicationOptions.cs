@@ -10,24 +10,12 @@ public sealed record ReplicationOptions
     public required NodeId Self { get; init; }
 
     /// <summary>
-    /// The first message kind for resource replication. These messages share a service with quorum messages, and a node ignores kinds that
-    /// it does not know.
-    /// </summary>
-    public const byte FirstResourceMessageKind = 16;
-
-    /// <summary>
-    /// The first message kind for lock replication. Locks are replicated separately, so a member whose release lacks locks blocks only
-    /// locks and not resources.
-    /// </summary>
-    public const byte FirstLockMessageKind = 32;
-
-    /// <summary>
     /// True if clients on other hosts use these tables' grants. Such a grant can outlive the node that issued it by one lease.
     /// </summary>
     public bool ServesRemoteClients { get; init; }
 
-    /// <summary>The first message kind (first byte) used for these tables.</summary>
-    public byte FirstMessageKind { get; init; } = FirstResourceMessageKind;
+    /// <summary>The first message kind (first byte) used for these tables; see <see cref="QuorumServiceRanges"/>.</summary>
+    public byte FirstMessageKind { get; init; } = QuorumServiceRanges.Resources;
 
     /// <summary>The highest protocol version that this node supports. It cannot read messages encoded for later versions.</summary>
     public uint SupportedProtocolVersion { get; init; } = ProtocolVersions.Newest;

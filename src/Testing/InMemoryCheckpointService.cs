@@ -1,6 +1,6 @@
 using Grpc.Core;
+using Membership.Checkpoints;
 using Membership.Links;
-using Membership.Node.Checkpoints;
 using Membership.Quorum;
 using Membership.Requests;
 

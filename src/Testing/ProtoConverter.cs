@@ -53,7 +53,7 @@ internal static class ProtoConverter
         Synchronizing = state.IsSynchronizing,
         Revision = revision,
         TNs = now.Nanoseconds,
-        Flags = { state.Flags },
+        Flags = { state.Conditions.ToKeywords() },
         Rules = state.ProtocolVersion,
     };
 

@@ -1,10 +1,10 @@
+using Membership.Checkpoints;
 using Membership.Cpg;
 using Membership.Dlm;
 using Membership.Failover;
 using Membership.KeeperContract;
 using Membership.Links;
 using Membership.Node;
-using Membership.Node.Checkpoints;
 using Membership.Quorum;
 using Membership.Replication;
 using Membership.Requests;

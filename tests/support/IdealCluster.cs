@@ -1,8 +1,8 @@
 using System.Collections.Concurrent;
+using Membership.Checkpoints;
 using Membership.Cpg;
 using Membership.Links;
 using Membership.Node;
-using Membership.Node.Checkpoints;
 using Membership.Quorum;
 using Membership.Replication;
 using Membership.Testing;

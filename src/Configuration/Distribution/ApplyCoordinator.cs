@@ -1,14 +1,11 @@
 using Membership.Links;
 using Membership.Quorum;
 
-namespace Membership.Node.Distribution;
+namespace Membership.Distribution;
 
 /// <summary>Runs an operator's apply on this node: stages the bundle on every member, and then has quorum commit it.</summary>
-internal sealed class ApplyCoordinator(QuorumNode quorum, BundleTransfers transfers, LayerEffectRouter router)
+internal sealed class ApplyCoordinator(QuorumNode quorum, BundleTransfers transfers, IDistributionEffects effects)
 {
-    /// <summary>The lowest tag of this class's quorum changes. Hosts count their tags up from 1.</summary>
-    public const ulong FirstQuorumTag = 1UL << 63;
-
     /// <summary>Staging is abandoned if neither a chunk nor an answer is delivered for this time.</summary>
     private static readonly TimeSpan SilenceMax = TimeSpan.FromSeconds(10);
 
@@ -16,7 +13,7 @@ internal sealed class ApplyCoordinator(QuorumNode quorum, BundleTransfers transf
     private SortedDictionary<NodeId, BundleFindings> _findings = [];
     private BundleProposal? _proposal;   // null while no apply is in progress
     private bool _wasCommitInterrupted;
-    private ulong _quorumTag = FirstQuorumTag;
+    private ulong _quorumTag = ConfigurationDistributor.FirstQuorumTag;
 
     public Instant NextDeadline { get; private set; } = Instant.Never;
 
@@ -38,7 +35,7 @@ internal sealed class ApplyCoordinator(QuorumNode quorum, BundleTransfers transf
     {
         if (FindRefusal(proposal.Version) is { } refusal)
         {
-            router.Observer.ApplyDone(refusal);
+            effects.ApplyDone(refusal);
             return;
         }
 
@@ -95,7 +92,7 @@ internal sealed class ApplyCoordinator(QuorumNode quorum, BundleTransfers transf
         NextDeadline = Instant.Never;
         if (proposal.FindObjection?.Invoke(_findings) is { } objection) Finish(ApplyOutcome.Refused, objection);
         else if (proposal.IsDryRun) Finish(ApplyOutcome.Checked, NodeText.Empty);
-        else quorum.RequestChange(now, new QuorumChange.SetDesired(proposal.Version), ++_quorumTag, router);
+        else effects.RequestQuorumChange(now, new QuorumChange.SetDesired(proposal.Version), ++_quorumTag);
     }
 
     private ApplyOutcome ClassifyRefusal(DesiredVersion version) =>
@@ -106,6 +103,6 @@ internal sealed class ApplyCoordinator(QuorumNode quorum, BundleTransfers transf
         var digest = Proposed!.Digest;   // called only during an apply
         (_proposal, NextDeadline) = (null, Instant.Never);
         _awaited.Clear();
-        router.Observer.ApplyDone(new ApplyResult(digest, outcome, reason) { Findings = _findings });
+        effects.ApplyDone(new ApplyResult(digest, outcome, reason) { Findings = _findings });
     }
 }

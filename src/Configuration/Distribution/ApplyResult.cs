@@ -1,7 +1,7 @@
 using Membership.Links;
 using Membership.Quorum;
 
-namespace Membership.Node.Distribution;
+namespace Membership.Distribution;
 
 /// <summary>The outcomes of an apply.</summary>
 public enum ApplyOutcome
@@ -22,7 +22,7 @@ public enum ApplyOutcome
     Checked,
 }
 
-/// <summary>The result of <see cref="MembershipNode.ApplyBundle"/>, or of a change of keys.</summary>
+/// <summary>The result of <see cref="ConfigurationDistributor.Apply"/>, or of a change of keys.</summary>
 /// <param name="Digest">See <see cref="DistributionMessage.Digest"/>.</param>
 /// <param name="Outcome">The outcome.</param>
 /// <param name="Reason">Explains any outcome other than a commit.</param>

@@ -1,6 +1,6 @@
 using System.Security.Cryptography;
 
-namespace Membership.Node.Distribution;
+namespace Membership.Distribution;
 
 /// <summary>A configuration file with its secrets. The content is opaque to the protocol and must never be logged.</summary>
 public sealed class Bundle(byte[] content)

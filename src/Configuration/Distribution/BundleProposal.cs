@@ -1,7 +1,7 @@
 using Membership.Links;
 using Membership.Quorum;
 
-namespace Membership.Node.Distribution;
+namespace Membership.Distribution;
 
 /// <summary>An operator's request to commit a bundle as the next version, or only to check it.</summary>
 public sealed record BundleProposal(DesiredVersion Version, Bundle Bundle)

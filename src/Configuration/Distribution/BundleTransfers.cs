@@ -1,6 +1,6 @@
 using Membership.Links;
 
-namespace Membership.Node.Distribution;
+namespace Membership.Distribution;
 
 /// <summary>Sends and receives bundles in chunks within one view.</summary>
 /// <remarks>A node has one chunk in flight at a time, so a large bundle does not delay quorum, lock or resource messages.</remarks>

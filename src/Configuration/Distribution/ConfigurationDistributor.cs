@@ -3,7 +3,7 @@ using Membership.Links;
 using Membership.Quorum;
 using Membership.Totem;
 
-namespace Membership.Node.Distribution;
+namespace Membership.Distribution;
 
 /// <summary>Distributes the managed configuration. See docs/internals/protocol/wire.md, "Managed configuration".</summary>
 /// <remarks>
@@ -12,21 +12,24 @@ namespace Membership.Node.Distribution;
 /// </remarks>
 public sealed class ConfigurationDistributor
 {
+    /// <summary>The lowest tag of the quorum changes that this core requests. Hosts count their tags up from 1.</summary>
+    public const ulong FirstQuorumTag = 1UL << 63;
+
     private readonly QuorumNode _quorum;
-    private readonly LayerEffectRouter _router;
+    private readonly IDistributionEffects _effects;
     private readonly BundleTransfers _transfers;
     private readonly ApplyCoordinator _apply;
     private readonly InstallLoop _install;
     private readonly KeyCoordinator _keys;
     private RingId? _ring;   // null outside a regular view
 
-    internal ConfigurationDistributor(NodeId self, QuorumNode quorum, LayerEffectRouter router)
+    public ConfigurationDistributor(NodeId self, QuorumNode quorum, IDistributionEffects effects)
     {
-        (_quorum, _router) = (quorum, router);
+        (_quorum, _effects) = (quorum, effects);
         _transfers = new BundleTransfers(self, this);
-        _apply = new ApplyCoordinator(quorum, _transfers, router);
-        _install = new InstallLoop(self, quorum, _transfers, router);
-        _keys = new KeyCoordinator(quorum, router);
+        _apply = new ApplyCoordinator(quorum, _transfers, effects);
+        _install = new InstallLoop(self, quorum, _transfers, this, effects);
+        _keys = new KeyCoordinator(quorum, this, effects);
     }
 
     /// <summary>The committed version; null if none was ever applied.</summary>
@@ -45,24 +48,24 @@ public sealed class ConfigurationDistributor
     public bool IsBundleMissing =>
         Members.Count == _quorum.State.View?.Members.Count && Members.Values.All(static member => !member.HasBundle);
 
-    internal long MalformedCount { get; private set; }
+    public long MalformedCount { get; private set; }
 
     internal bool IsInView => _ring is not null;
 
-    internal Instant NextDeadline => Earlier(Earlier(_apply.NextDeadline, _install.NextDeadline), _keys.NextDeadline);
+    public Instant NextDeadline => Earlier(Earlier(_apply.NextDeadline, _install.NextDeadline), _keys.NextDeadline);
 
     /// <inheritdoc cref="ApplyCoordinator.FindRefusal"/>
     public ApplyResult? FindRefusal(DesiredVersion version) => _apply.FindRefusal(version);
 
-    internal void Apply(Instant now, BundleProposal proposal) => _apply.Begin(now, proposal);
+    public void Apply(Instant now, BundleProposal proposal) => _apply.Begin(now, proposal);
 
-    internal void RotateKey(Instant now, string id, Func<byte[], byte[]> seal) => _keys.BeginRotation(now, id, seal);
+    public void RotateKey(Instant now, string id, Func<byte[], byte[]> seal) => _keys.BeginRotation(now, id, seal);
 
-    internal void OfferKey(Instant now, string fingerprint, byte keyId) => _keys.BeginOffer(now, fingerprint, keyId);
+    public void OfferKey(Instant now, string fingerprint, byte keyId) => _keys.BeginOffer(now, fingerprint, keyId);
 
-    internal void OnCommitDone(NodeText? refusal) => _apply.OnCommitDone(refusal);
+    public void OnCommitDone(NodeText? refusal) => _apply.OnCommitDone(refusal);
 
-    internal void OnView(View view)
+    public void OnView(View view)
     {
         _ring = view.IsTransitional ? null : view.Id.Ring;
         _transfers.Clear();
@@ -71,7 +74,7 @@ public sealed class ConfigurationDistributor
         _install.ForgetMembers();
     }
 
-    internal void OnMessage(Instant now, NodeId sender, ReadOnlySpan<byte> payload)
+    public void OnMessage(Instant now, NodeId sender, ReadOnlySpan<byte> payload)
     {
         var message = DistributionMessage.TryParse(payload, out var ring);
         if (message is null) MalformedCount++;
@@ -82,10 +85,10 @@ public sealed class ConfigurationDistributor
         if (message is DistributionMessage.KeyAnswer answer) _keys.OnAnswer(now, sender, answer);
         if (message is not DistributionMessage.Chunk chunk || _transfers.Receive(sender, chunk) is not { } bundle) return;
         if (chunk.Purpose == TransferPurpose.Supply) _install.OnBundle(bundle);
-        else _router.Observer.RunDistributionTask(CreateStage(bundle, sender, chunk.Purpose));
+        else _effects.RunTask(CreateStage(bundle, sender, chunk.Purpose));
     }
 
-    internal void OnTaskDone(Instant now, DistributionTask task, DistributionTaskResult result)
+    public void OnTaskDone(Instant now, DistributionTask task, DistributionTaskResult result)
     {
         switch (task)
         {
@@ -104,7 +107,7 @@ public sealed class ConfigurationDistributor
     }
 
     /// <summary>Runs the timers and acts on changes of the quorum state. Called at the end of every input.</summary>
-    internal void Settle(Instant now)
+    public void Settle(Instant now)
     {
         _apply.OnTick(now);
         _keys.OnTick(now);
@@ -114,7 +117,7 @@ public sealed class ConfigurationDistributor
 
     internal void Send(DistributionMessage message)
     {
-        if (_ring is { } ring) ((IQuorumEffects)_router).Submit(message.ToBytes(ring));
+        if (_ring is { } ring) _effects.Submit(message.ToBytes(ring));
     }
 
     private static DistributionTask.Stage CreateStage(Bundle bundle, NodeId sender, TransferPurpose purpose) =>

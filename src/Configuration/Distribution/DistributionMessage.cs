@@ -4,7 +4,7 @@ using Membership.Links;
 using Membership.Quorum;
 using Membership.Totem;
 
-namespace Membership.Node.Distribution;
+namespace Membership.Distribution;
 
 /// <summary>The reason for which a bundle is sent.</summary>
 public enum TransferPurpose : byte
@@ -37,9 +37,6 @@ public sealed record BundleFindings(IReadOnlyList<NotReadyResource> NotReady, bo
 /// </remarks>
 public abstract record DistributionMessage
 {
-    /// <summary>The first byte of each message, which distinguishes it from the other messages of the quorum service.</summary>
-    public const byte Marker = 15;
-
     private DistributionMessage(string digest) => Digest = digest;
 
     private enum MessageKind : byte
@@ -76,13 +73,13 @@ public abstract record DistributionMessage
                 new KeyInventory(reader.ReadBlob().ToArray(), reader.ReadBlob().ToArray(), reader.ReadBlob().ToArray())),
             _ => null,
         };
-        return marker == Marker && reader.IsComplete && DesiredVersion.IsDigest(digest) ? message : null;
+        return marker == QuorumServiceRanges.Distribution && reader.IsComplete && DesiredVersion.IsDigest(digest) ? message : null;
     }
 
     public byte[] ToBytes(RingId ring)
     {
         var writer = new StateWriter();
-        writer.WriteByte(Marker);
+        writer.WriteByte(QuorumServiceRanges.Distribution);
         writer.WriteRingId(ring);
         writer.WriteString(Digest);
         switch (this)

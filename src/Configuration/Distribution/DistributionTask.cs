@@ -1,11 +1,11 @@
 using Membership.Links;
 using Membership.Quorum;
 
-namespace Membership.Node.Distribution;
+namespace Membership.Distribution;
 
 /// <summary>
 /// File operations that the host performs off the ring thread. The host passes each task back to
-/// <see cref="MembershipNode.OnDistributionTaskDone"/> with its result.
+/// <see cref="ConfigurationDistributor.OnTaskDone"/> with its result.
 /// </summary>
 public abstract record DistributionTask
 {

@@ -1,13 +1,14 @@
 using Membership.Links;
 using Membership.Quorum;
 
-namespace Membership.Node.Distribution;
+namespace Membership.Distribution;
 
 /// <summary>
 /// Brings this node to the desired version: loads its bundle from disk or gets it from another member, and has the host install it. The
 /// same loop serves a normal apply, a node that was absent and a node that crashed during an installation.
 /// </summary>
-internal sealed class InstallLoop(NodeId self, QuorumNode quorum, BundleTransfers transfers, LayerEffectRouter router)
+internal sealed class InstallLoop(
+    NodeId self, QuorumNode quorum, BundleTransfers transfers, ConfigurationDistributor distributor, IDistributionEffects effects)
 {
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(2);
 
@@ -35,7 +36,7 @@ internal sealed class InstallLoop(NodeId self, QuorumNode quorum, BundleTransfer
 
         // Without quorum, or during a commit, a newer version may be installed already.
         if (quorum.State is not { IsQuorate: true, IsSynchronizing: false } || !ReferenceEquals(desired, quorum.NewestDesired)) return;
-        if (_progress is not null && _progress != _reported) router.Distributor.Send(_reported = _progress);
+        if (_progress is not null && _progress != _reported) distributor.Send(_reported = _progress);
         if (_isTaskRunning || NextDeadline != Instant.Never) return;
         if (_bundle is null) Run(new DistributionTask.Load(desired.Digest));
         else if (_progress is { IsInstalled: false }) Run(new DistributionTask.Install(desired, _bundle));
@@ -94,6 +95,6 @@ internal sealed class InstallLoop(NodeId self, QuorumNode quorum, BundleTransfer
     private void Run(DistributionTask task)
     {
         _isTaskRunning = true;
-        router.Observer.RunDistributionTask(task);
+        effects.RunTask(task);
     }
 }

@@ -1,14 +1,14 @@
 using Membership.Links;
 using Membership.Quorum;
 
-namespace Membership.Node.Distribution;
+namespace Membership.Distribution;
 
 /// <summary>Leads the members through the phases of a key rotation. See docs/internals/protocol/wire.md, "Key rotation".</summary>
 /// <remarks>
 /// A phase begins only when every configured node has the previous one on disk, so any node accepts the key of any other at all times
 /// (I85). A rotation keeps no record: the next one starts from the key files, whichever phase they are in.
 /// </remarks>
-internal sealed class KeyCoordinator(QuorumNode quorum, LayerEffectRouter router)
+internal sealed class KeyCoordinator(QuorumNode quorum, ConfigurationDistributor distributor, IDistributionEffects effects)
 {
     private static readonly TimeSpan SilenceMax = TimeSpan.FromSeconds(10);
 
@@ -44,7 +44,7 @@ internal sealed class KeyCoordinator(QuorumNode quorum, LayerEffectRouter router
         }
 
         if (step.Phase == KeyPhase.Offer || step.Digest == _latestSurvey)
-            router.Observer.RunDistributionTask(new DistributionTask.ChangeKeys(step));
+            effects.RunTask(new DistributionTask.ChangeKeys(step));
     }
 
     public void OnAnswer(Instant now, NodeId sender, DistributionMessage.KeyAnswer answer)
@@ -72,7 +72,7 @@ internal sealed class KeyCoordinator(QuorumNode quorum, LayerEffectRouter router
 
     private bool TryBegin(string digest)
     {
-        if (_step is not null) router.Observer.ApplyDone(new(digest, ApplyOutcome.Conflict, "the keys are being changed on this node"));
+        if (_step is not null) effects.ApplyDone(new(digest, ApplyOutcome.Conflict, "the keys are being changed on this node"));
         return _step is null;
     }
 
@@ -103,13 +103,13 @@ internal sealed class KeyCoordinator(QuorumNode quorum, LayerEffectRouter router
         _awaited.UnionWith(PresentNodes);
         _inventories.Clear();
         NextDeadline = now + SilenceMax;
-        router.Distributor.Send(step);
+        distributor.Send(step);
     }
 
     private (ApplyOutcome, NodeText)? FindObstacle(KeyPhase phase)
     {
         var state = quorum.State;
-        if (state.IsSynchronizing || !router.Distributor.IsInView) return (ApplyOutcome.Unknown, "the membership is changing");
+        if (state.IsSynchronizing || !distributor.IsInView) return (ApplyOutcome.Unknown, "the membership is changing");
         if (phase == KeyPhase.Offer) return null;
         if (state.Members.Where(static member => !member.IsPresent).Select(static member => member.Node).ToList() is [_, ..] absent)
             return (ApplyOutcome.Refused,
@@ -123,6 +123,6 @@ internal sealed class KeyCoordinator(QuorumNode quorum, LayerEffectRouter router
         var digest = _step!.Digest;   // called only while this node leads
         (_step, _seal, NextDeadline) = (null, static _ => [], Instant.Never);
         _awaited.Clear();
-        router.Observer.ApplyDone(new ApplyResult(digest, outcome, reason));
+        effects.ApplyDone(new ApplyResult(digest, outcome, reason));
     }
 }

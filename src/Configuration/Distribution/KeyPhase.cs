@@ -1,6 +1,6 @@
 using Membership.Links;
 
-namespace Membership.Node.Distribution;
+namespace Membership.Distribution;
 
 /// <summary>The phases of a key rotation in their order, and the question that precedes a manual change of the active key.</summary>
 public enum KeyPhase : byte

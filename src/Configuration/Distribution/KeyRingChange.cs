@@ -1,6 +1,6 @@
 using Membership.Links;
 
-namespace Membership.Node.Distribution;
+namespace Membership.Distribution;
 
 /// <summary>Computes a node's keys after a phase of a rotation. Keys are listed from the oldest to the newest.</summary>
 public static class KeyRingChange

@@ -6,11 +6,11 @@ using Membership.Daemon.Reconfiguration;
 using Membership.Daemon.Resources;
 using Membership.Daemon.Ring;
 using Membership.Daemon.Witness.Client;
+using Membership.Distribution;
 using Membership.Dlm;
 using Membership.Failover;
 using Membership.Links;
 using Membership.Node;
-using Membership.Node.Distribution;
 using Membership.Quorum;
 using Membership.Totem;
 

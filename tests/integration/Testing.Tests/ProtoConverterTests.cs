@@ -41,7 +41,7 @@ public sealed class ProtoConverterTests
         var state = new QuorumState(
             view, true, 6, 4, 7,
             $"6 of 7 votes of nodes {members[0].Node} and {members[1].Node}, need 4; node {members[2].Node} is missing", members, 12,
-            IsSynchronizing: hasView, WitnessGranted: false, ["wait-for-all"]);
+            IsSynchronizing: hasView, WitnessGranted: false, QuorumConditions.WaitForAll);
         var views = new ViewProtoMapper(new CurrentConfiguration(Configuration));
         var shown = view is null ? null : ProtoConverter.ToProtoView(view, 3, new Instant(5));
 

@@ -1,5 +1,5 @@
+using Membership.Checkpoints;
 using Membership.Node;
-using Membership.Node.Checkpoints;
 
 namespace Membership.Virtual;
 

@@ -267,7 +267,7 @@ public sealed partial class SimulatedHost
     public IReadOnlyList<NodeId> GetConfirmableDownNodes()
     {
         if (LastRegularView is null || Node is not { Quorum: var quorum }) return [];
-        var mustStayOff = !quorum.Flags.Contains("two-node");
+        var mustStayOff = !quorum.IsTwoNode;
         return
         [
             .. _world.Hosts

@@ -64,16 +64,16 @@ internal static class Quorums
         var members = Array.ConvertAll(
             NodeSets.Enumerate(world.Voters), voter => new QuorumMember(NodeSets.Id(voter), Votes: 1, view.Has(voter)));
         var expected = (ulong)members.Length + (mode == QuorumMode.Witness ? 1UL : 0);
-        string[] flags = mode switch
+        var conditions = mode switch
         {
-            QuorumMode.TwoNode => ["two-node"],
-            QuorumMode.TieBreaker or QuorumMode.LastManStanding => ["tie-breaker"],
-            _ => [],
+            QuorumMode.TwoNode => QuorumConditions.TwoNode,
+            QuorumMode.TieBreaker or QuorumMode.LastManStanding => QuorumConditions.TieBreaker,
+            _ => QuorumConditions.None,
         };
         var needed = mode == QuorumMode.TwoNode ? 1 : (expected / 2) + 1;
 
         // The explanation is never read.
-        return new QuorumState(null, true, needed, needed, expected, default!, members, 0, false, mode == QuorumMode.Witness, flags)
+        return new QuorumState(null, true, needed, needed, expected, default!, members, 0, false, mode == QuorumMode.Witness, conditions)
         {
             NodesQuorateAlone = NodeSets.Ids(GetQuorateAlone(world)),
         };

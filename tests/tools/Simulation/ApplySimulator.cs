@@ -1,7 +1,7 @@
 using System.Diagnostics;
+using Membership.Distribution;
 using Membership.Failover;
 using Membership.Invariants;
-using Membership.Node.Distribution;
 using Membership.Quorum;
 using Membership.Virtual;
 using Membership.Virtual.Witness;

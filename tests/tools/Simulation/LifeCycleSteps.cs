@@ -1,4 +1,4 @@
-using Membership.Node.Distribution;
+using Membership.Distribution;
 using Membership.Quorum;
 using Membership.Virtual;
 using Membership.Virtual.Witness;

@@ -26,11 +26,11 @@ internal sealed class LockCluster
 
     /// <summary>Whether state reports are in flight.</summary>
     public bool HasStateReportsInFlight =>
-        _messagesInFlight.Exists(static one => one.Payload[0] is ReplicationOptions.FirstLockMessageKind + 5);
+        _messagesInFlight.Exists(static one => one.Payload[0] is QuorumServiceRanges.Locks + 5);
 
     /// <summary>Whether lock operations are in flight.</summary>
     public bool HasOperationsInFlight =>
-        _messagesInFlight.Exists(static one => one.Payload[0] is ReplicationOptions.FirstLockMessageKind + 6);
+        _messagesInFlight.Exists(static one => one.Payload[0] is QuorumServiceRanges.Locks + 6);
 
     public Member Start(ushort id, ulong incarnation) => new(this, id, incarnation);
 
@@ -41,7 +41,7 @@ internal sealed class LockCluster
         var ring = new RingId(members[0].Id, sequence, members[0].Incarnation);
         var view = new View(
             ViewId.Regular(ring), [.. members.Select(static member => new ViewMember(member.Id, member.Incarnation))], null, [], []);
-        var quorum = new QuorumState(view, isQuorate, (ulong)members.Length, 2, 3, "", [], sequence, false, false, [])
+        var quorum = new QuorumState(view, isQuorate, (ulong)members.Length, 2, 3, "", [], sequence, false, false, default)
         {
             LongestLeases = new LeaseDurations(TimeSpan.FromSeconds(10), LinkDown),
             NodesQuorateAlone = NodesQuorateAlone,
@@ -125,7 +125,7 @@ internal sealed class LockCluster
                 new ReplicationOptions
                 {
                     Self = Id,
-                    FirstMessageKind = ReplicationOptions.FirstLockMessageKind,
+                    FirstMessageKind = QuorumServiceRanges.Locks,
                     ServesRemoteClients = true,
                     SnapshotChunkBytes = 100,
                     PendingOperationsMax = 1000,

@@ -20,7 +20,7 @@ public sealed class LongLeaseTrackerTests
         var quorum = new QuorumState(
             null, IsQuorate: true, needed, needed, expectedVotes, $"{needed} votes",
             [.. nodes.Select(static node => new QuorumMember(node, 1, IsPresent: true))], 1, IsSynchronizing: false,
-            WitnessGranted: (ulong)members < needed, []);
+            WitnessGranted: (ulong)members < needed, QuorumConditions.None);
 
         tracker.BeginView(
             new LogPosition(1, 0), [.. nodes.Select(static node => new ReplicaMember(node, 1, default))], LongLeaseList.Empty,

@@ -122,7 +122,7 @@ public sealed class DecisionLogTests
     private void BeginView(uint version = ProtocolVersions.Newest)
     {
         _table.SetProtocolVersion(version);
-        _table.OnQuorumState(new QuorumState(null, true, 1, 1, 1, "", [new QuorumMember(Self, 1, true)], 1, false, false, []));
+        _table.OnQuorumState(new QuorumState(null, true, 1, 1, 1, "", [new QuorumMember(Self, 1, true)], 1, false, false, default));
         var local = new StateWriter { ProtocolVersion = version };
         _table.WriteLocal(local);
         _table.BeginView(new LogPosition(++_era, 0), [new ReplicaMember(Self, 1, local.ToArray(), version)], earlierLeasesExpired: true);

@@ -231,7 +231,7 @@ internal sealed class FailoverTestCluster
             view, node.PartitionMembers.Length * 2 > Nodes.Count || _quorateAloneNodes.Length > 0, (ulong)node.PartitionMembers.Length,
             _quorateAloneNodes.Length > 0 ? 1 : ((ulong)Nodes.Count / 2) + 1, (ulong)Nodes.Count, "",
             [.. Nodes.Select(other => new QuorumMember(other.Id, 1, node.PartitionMembers.Contains(other)))], 0, false, false,
-            _quorateAloneNodes.Length > 0 ? ["two-node"] : [])
+            _quorateAloneNodes.Length > 0 ? QuorumConditions.TwoNode : QuorumConditions.None)
         {
             LongestLeases = Times,
             NodesQuorateAlone = _quorateAloneNodes,

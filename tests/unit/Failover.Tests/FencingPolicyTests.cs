@@ -15,7 +15,7 @@ public sealed class FencingPolicyTests : IFencingDemand
     private readonly ActivityTable _activity = new();
     private readonly FencingState _state = new(new FencingRecords());
     private readonly InstanceActivity _db = new("db", new InstanceTraits { IsExclusive = true, CanProbe = true, IsRunByKeeper = true });
-    private QuorumState _quorum = new(null, true, 2, 2, 3, "", [], 1, false, false, []);
+    private QuorumState _quorum = new(null, true, 2, 2, 3, "", [], 1, false, false, default);
 
     public FencingPolicyTests()
     {

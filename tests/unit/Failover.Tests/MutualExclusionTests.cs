@@ -423,7 +423,7 @@ public sealed class MutualExclusionTests
         cluster.QuorumStateOverride = state => previousOverride(state) with { IsProtocolUpgradePending = true };
         cluster.FormViews([1, 2]);
 
-        cluster.QuorumStateOverride = state => previousOverride(state) with { NodesQuorateAlone = [], Flags = [] };
+        cluster.QuorumStateOverride = state => previousOverride(state) with { NodesQuorateAlone = [], Conditions = default };
         cluster.DeliverQuorumState();
         cluster.RunForSeconds(0.3);
 

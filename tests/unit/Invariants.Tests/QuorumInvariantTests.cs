@@ -22,7 +22,7 @@ public sealed class QuorumInvariantTests
     {
         var view = new View(ViewId.Regular(new RingId(new NodeId(1), ring, 1)), [.. members.Select(Member)], null, [], []);
         _checker.RecordQuorumState(
-            _incarnations[node - 1], (long)ring, new QuorumState(view, isQuorate, 3, 3, 5, reason, [], 1, false, false, []));
+            _incarnations[node - 1], (long)ring, new QuorumState(view, isQuorate, 3, 3, 5, reason, [], 1, false, false, default));
     }
 
     private string[] ViolatedInvariants => [.. _checker.Violations.Select(violation => violation.Id).Distinct()];

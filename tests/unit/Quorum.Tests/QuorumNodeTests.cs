@@ -574,7 +574,7 @@ public sealed class QuorumNodeTests
         Assert.Equal(
             "first start (no saved cluster state): waiting for all nodes, 2 of 3 present; node 3 is missing",
             State(simulation, 1).Reason);
-        Assert.Contains("no-record", State(simulation, 1).Flags);
+        Assert.Contains("no-record", State(simulation, 1).Conditions.ToKeywords());
 
         Assert.Null(RequestChange(simulation, 2, new QuorumChange.CancelWaitForAll()));
         Assert.True(State(simulation, 1).IsQuorate);

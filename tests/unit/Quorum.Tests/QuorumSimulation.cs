@@ -248,7 +248,7 @@ internal sealed class QuorumSimulation
         var state = node.Core!.State;
         if (node.CurrentRing is not { } log || state.IsSynchronizing || node.IsInTransition || state.View?.Id.Ring != log.Id) return;
         var description = $"{state.IsQuorate} {state.Votes}/{state.Needed}/{state.Expected} epoch {state.Epoch}: "
-            + $"{state.Reason} [{string.Join(' ', state.Flags)}] {string.Join(',', state.Members)}, protocol version "
+            + $"{state.Reason} [{string.Join(' ', state.Conditions.ToKeywords())}] {string.Join(',', state.Members)}, protocol version "
             + $"{state.ProtocolVersion} {state.IsProtocolUpgradePending} without {string.Join(',', state.OutdatedMembers)}";
         if (_statesByPosition.TryAdd((log.Id, node.DeliveredMessageCount), description)) return;
         var other = _statesByPosition[(log.Id, node.DeliveredMessageCount)];

@@ -17,9 +17,11 @@ public class ProjectReferenceTests
         ["Cpg"] = ["Totem", "Quorum"],
         ["Replication"] = ["Totem", "Quorum"],
         ["Dlm"] = ["Replication"],
+        ["Checkpoints"] = ["Replication"],
+        ["Distribution"] = ["Quorum", "KeeperContract"],
         ["ResourceTypes"] = [],
         ["Failover"] = ["Replication", "ResourceTypes", "KeeperContract"],
-        ["Node"] = ["Links", "Totem", "Quorum", "Cpg", "Replication", "Dlm", "Failover"],
+        ["Node"] = ["Links", "Totem", "Quorum", "Cpg", "Replication", "Dlm", "Checkpoints", "Distribution", "Failover"],
         ["KeeperContract"] = [],
         ["Linux"] = [],
         ["Text"] = [],
@@ -44,7 +46,10 @@ public class ProjectReferenceTests
     };
 
     private static readonly string[] ProtocolCores =
-        ["Links", "Totem", "Quorum", "Cpg", "Replication", "Dlm", "Failover", "Node", "Witness", "ResourceTypes", "Supervision"];
+    [
+        "Links", "Totem", "Quorum", "Witness", "Cpg", "Dlm", "Replication", "Checkpoints", "Node", "Distribution", "Failover",
+        "ResourceTypes", "Supervision",
+    ];
 
     public static TheoryData<string> Projects =>
         [.. Repository.Files("src", ".csproj").Concat(Repository.Files("proto", ".csproj"))];

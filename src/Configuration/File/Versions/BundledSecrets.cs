@@ -1,5 +1,5 @@
+using Membership.Distribution;
 using Membership.Links;
-using Membership.Node.Distribution;
 using Membership.Settings;
 
 namespace Membership.Configuration;

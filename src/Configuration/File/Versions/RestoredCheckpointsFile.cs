@@ -1,6 +1,6 @@
 using System.Security.Cryptography;
+using Membership.Checkpoints;
 using Membership.Linux;
-using Membership.Node.Checkpoints;
 
 namespace Membership.Configuration;
 

@@ -51,7 +51,7 @@ internal sealed class DiskAcknowledgements
         if (awaited.Contains(node)) return [node];
 
         // In two-node mode the other node is quorate alone, but its view never becomes clear without proof that this node is down.
-        if (awaited.Count == 0 || quorum is null || quorum.Flags.Contains("two-node")) return [];
+        if (awaited.Count == 0 || quorum is null || quorum.IsTwoNode) return [];
         return quorum.IsQuorumWithout([.. nodes.Members.Keys.Except(awaited)]) ? awaited : [];
     }
 

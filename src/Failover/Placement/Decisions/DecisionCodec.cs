@@ -6,14 +6,12 @@ namespace Membership.Failover;
 /// <summary>Serializes the parts of the steps in a decision log.</summary>
 internal static class DecisionCodec
 {
-    private const string TwoNode = "two-node";
-
     /// <summary>Writes the parts of a quorum state on which the recorded decisions depend.</summary>
     public static void Write(StateWriter writer, QuorumState quorum)
     {
         writer.WriteUInt64(quorum.Votes);
         writer.WriteUInt64(quorum.Needed);
-        writer.WriteBoolean(quorum.Flags.Contains(TwoNode));
+        writer.WriteBoolean(quorum.IsTwoNode);
         writer.WriteNodeIds(quorum.NodesQuorateAlone);
         writer.WriteNodeIds(quorum.PossiblyActiveAbsentNodes);
         writer.WriteUInt16((ushort)quorum.Members.Count);
@@ -32,7 +30,8 @@ internal static class DecisionCodec
         var members = new QuorumMember[reader.ReadCount(sizeof(ushort) + sizeof(ulong) + 1)];
         for (var i = 0; i < members.Length; i++)
             members[i] = new QuorumMember(reader.ReadNodeId(), reader.ReadUInt64(), reader.ReadBoolean());
-        return new QuorumState(null, true, votes, needed, 0, "", members, 0, false, false, isTwoNode ? [TwoNode] : [])
+        var conditions = isTwoNode ? QuorumConditions.TwoNode : QuorumConditions.None;
+        return new QuorumState(null, true, votes, needed, 0, "", members, 0, false, false, conditions)
         { NodesQuorateAlone = alone, PossiblyActiveAbsentNodes = possiblyActive };
     }
 

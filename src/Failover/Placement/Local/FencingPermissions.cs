@@ -60,7 +60,7 @@ internal sealed class FencingPermissions(ReplicaContext context)
 
     /// <summary>Returns true if only an earlier voting configuration lets the node be quorate alone, so it has to stay off.</summary>
     public static bool MustStayOff(QuorumState? quorum, NodeId node) =>
-        quorum is not null && quorum.NodesQuorateAlone.Contains(node) && !quorum.Flags.Contains("two-node");
+        quorum is not null && quorum.NodesQuorateAlone.Contains(node) && !quorum.IsTwoNode;
 
     public bool IsWantedOff(NodeId node) => context.Table.Fencing.Records.Find(node) is { IsWantedOff: true };
 

@@ -1,3 +1,4 @@
+using Membership.Quorum;
 using Membership.Replication;
 
 namespace Membership.Failover.Local;

@@ -1,4 +1,5 @@
 using Membership.Links;
+using Membership.Quorum;
 using Membership.Replication;
 
 namespace Membership.Failover.Local;
@@ -81,7 +82,7 @@ internal sealed class ShutdownCoordinator(ReplicaContext context, KeeperTracker 
 
     /// <summary>Returns true if the next daemon would wait for a node that is not expected back, so that the grace would pass.</summary>
     private bool WouldNextDaemonWait() =>
-        context.IsLive && context.Table.Quorum is { } quorum && quorum.Flags.Contains("wait-for-all")
+        context.IsLive && context.Table.Quorum is { } quorum && quorum.Conditions.HasFlag(QuorumConditions.WaitForAll)
         && quorum.Members.Any(member => !member.IsPresent && !context.Table.State.Nodes.IsRestarting(member.Node));
 
     /// <summary>Takes over the keeper's lease, for good even if the connection is lost again, and ends an earlier restart lease.</summary>

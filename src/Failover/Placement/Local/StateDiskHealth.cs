@@ -18,6 +18,6 @@ internal sealed class StateDiskHealth(ReplicaContext context)
     {
         NodeId[] working =
             [.. from each in context.Table.State.Members where each.Key != context.Self && !each.Value.HasFaultyDisk select each.Key];
-        return context.Table.Quorum is { } quorum && (quorum.Flags.Contains("two-node") || !quorum.IsQuorumWithout(working));
+        return context.Table.Quorum is { } quorum && (quorum.IsTwoNode || !quorum.IsQuorumWithout(working));
     }
 }

@@ -225,7 +225,7 @@ internal sealed class ResourceTable(TableState state, Dictionary<ulong, IReadOnl
     /// <summary>Returns true if every node that could start the instance knows of the terms that were set at this position.</summary>
     /// <remarks>A partition that does not know an exclusive grant waits for its node anyway, as does the other node of a pair.</remarks>
     public bool AreTermsDurable(NodeId node, ResourceSpec spec, LogPosition position) =>
-        IsDurable(node, position) && (spec.Exclusive || Quorum?.Flags.Contains("two-node") == true || !CanAbsentNodesAct);
+        IsDurable(node, position) && (spec.Exclusive || Quorum?.IsTwoNode == true || !CanAbsentNodesAct);
 
     /// <summary>Returns the longest grace of each node's lost grants that wait for nothing else.</summary>
     public SortedDictionary<NodeId, TimeSpan> GetAwaitedGraces()

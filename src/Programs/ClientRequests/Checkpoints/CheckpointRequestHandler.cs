@@ -1,9 +1,9 @@
 using System.Text;
 using Google.Protobuf;
 using Grpc.Core;
+using Membership.Checkpoints;
 using Membership.Grpc.Errors;
 using Membership.Links;
-using Membership.Node.Checkpoints;
 using Membership.V1;
 
 namespace Membership.Requests;

@@ -1,6 +1,6 @@
 using System.Diagnostics;
+using Membership.Checkpoints;
 using Membership.Links;
-using Membership.Node.Checkpoints;
 using Membership.Text;
 
 namespace Membership.Requests;

@@ -1,9 +1,9 @@
+using Membership.Checkpoints;
 using Membership.Daemon.Ring;
 using Membership.Daemon.Streams;
 using Membership.Daemon.Views;
 using Membership.Grpc.Server;
 using Membership.Links;
-using Membership.Node.Checkpoints;
 using Membership.Requests;
 using Microsoft.AspNetCore.Routing;
 

@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Text;
 using Membership.Configuration;
 using Membership.Daemon.State;
-using Membership.Node.Distribution;
+using Membership.Distribution;
 using Membership.Quorum;
 
 namespace Membership.Daemon.Distribution;

@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 using System.Threading.Channels;
-using Membership.Node.Distribution;
+using Membership.Distribution;
 
 namespace Membership.Daemon.Distribution;
 

@@ -4,7 +4,7 @@ using Membership.Daemon.Reconfiguration;
 using Membership.Daemon.Resources;
 using Membership.Daemon.Ring;
 using Membership.Daemon.Views;
-using Membership.Node.Distribution;
+using Membership.Distribution;
 using Membership.Quorum;
 using Membership.Settings;
 

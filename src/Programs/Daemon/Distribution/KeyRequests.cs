@@ -1,8 +1,8 @@
 using System.Security.Cryptography;
 using Membership.Daemon.Ring;
 using Membership.Daemon.Views;
+using Membership.Distribution;
 using Membership.Links;
-using Membership.Node.Distribution;
 
 namespace Membership.Daemon.Distribution;
 

@@ -2,8 +2,8 @@ using Membership.Configuration;
 using Membership.Daemon.Reconfiguration;
 using Membership.Daemon.Resources;
 using Membership.Daemon.Views;
+using Membership.Distribution;
 using Membership.Links;
-using Membership.Node.Distribution;
 
 namespace Membership.Daemon.Distribution;
 

@@ -1,7 +1,7 @@
+using Membership.Distribution;
 using Membership.Failover;
 using Membership.KeeperContract;
 using Membership.Links;
-using Membership.Node.Distribution;
 using Membership.Quorum;
 
 namespace Membership.Daemon.Distribution;

@@ -1,4 +1,4 @@
-using Membership.Node.Checkpoints;
+using Membership.Checkpoints;
 using Membership.Requests;
 
 namespace Membership.Daemon.Problems;

@@ -162,7 +162,7 @@ internal sealed class NextFailureForecaster(RingHost host, TimeProvider time)
             Votes = decision.Votes,
             Needed = decision.Needed,
             Expected = decision.Expected,
-            Flags = decision.Flags,
+            Conditions = decision.Conditions,
             Members = [.. quorum.Members.Select(member => lost.Contains(member.Node) ? member with { IsPresent = false } : member)],
         };
         var services = forecast.Without(lost, after);

@@ -1,6 +1,6 @@
+using Membership.Checkpoints;
 using Membership.Links;
 using Membership.Node;
-using Membership.Node.Checkpoints;
 using Membership.Quorum;
 using Membership.Replication;
 

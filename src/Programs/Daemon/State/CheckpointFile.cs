@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
+using Membership.Checkpoints;
 using Membership.Linux;
-using Membership.Node.Checkpoints;
 using Microsoft.Win32.SafeHandles;
 
 namespace Membership.Daemon.State;

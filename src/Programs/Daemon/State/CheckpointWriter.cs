@@ -1,4 +1,4 @@
-using Membership.Node.Checkpoints;
+using Membership.Checkpoints;
 
 namespace Membership.Daemon.State;
 

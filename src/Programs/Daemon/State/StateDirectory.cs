@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
+using Membership.Checkpoints;
 using Membership.Configuration;
-using Membership.Node.Checkpoints;
 using Membership.Quorum;
 using Membership.Replication;
 using Membership.Totem;

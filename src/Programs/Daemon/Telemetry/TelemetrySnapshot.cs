@@ -1,10 +1,10 @@
+using Membership.Checkpoints;
 using Membership.Configuration;
 using Membership.Daemon.Metrics;
 using Membership.Daemon.Ring;
 using Membership.Daemon.Views;
 using Membership.Dlm;
 using Membership.Links;
-using Membership.Node.Checkpoints;
 using Membership.Quorum;
 using Membership.Totem;
 

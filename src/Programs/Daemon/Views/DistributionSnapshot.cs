@@ -1,6 +1,6 @@
+using Membership.Distribution;
 using Membership.Links;
 using Membership.Node;
-using Membership.Node.Distribution;
 using Membership.Quorum;
 
 namespace Membership.Daemon.Views;

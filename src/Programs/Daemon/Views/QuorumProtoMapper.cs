@@ -34,7 +34,7 @@ internal sealed class QuorumProtoMapper(
             Synchronizing = state.IsSynchronizing,
             Revision = entry.Revision,
             TNs = entry.Time,
-            Flags = { state.Flags },
+            Flags = { state.Conditions.ToKeywords() },
             Rules = state.ProtocolVersion,
             RulesAwait = { state.NodesBlockingUpgrade.Select(static node => (uint)node.Value) },
         };
@@ -68,7 +68,7 @@ internal sealed class QuorumProtoMapper(
     public string FormatReason(QuorumState state)
     {
         var reason = Format(state.Explanation);
-        return state.IsQuorate || !state.Flags.Any(static flag => flag is "no-record" or "waiting-for-all") ? reason
+        return state.IsQuorate || (state.Conditions & (QuorumConditions.NoRecord | QuorumConditions.WaitingForAll)) == 0 ? reason
             : $"{reason}. Start the missing nodes. Only if you are certain that they are down, run: mbr quorum cancel-wait-for-all";
     }
 

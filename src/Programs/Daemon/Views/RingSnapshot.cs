@@ -1,9 +1,9 @@
+using Membership.Checkpoints;
 using Membership.Configuration;
 using Membership.Daemon.Metrics;
 using Membership.Daemon.Ring;
 using Membership.Links;
 using Membership.Node;
-using Membership.Node.Checkpoints;
 using Membership.Quorum;
 using Membership.Totem;
 

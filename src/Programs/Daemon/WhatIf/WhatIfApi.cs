@@ -125,7 +125,7 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceOutputRouter feed) :
             Votes = decision.Votes,
             Needed = decision.Needed,
             Expected = decision.Expected,
-            Flags = decision.Flags,
+            Conditions = decision.Conditions,
         };
         if (!decision.IsQuorate)
         {

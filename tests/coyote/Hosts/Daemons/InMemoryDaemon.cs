@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Text;
+using Membership.Checkpoints;
 using Membership.Configuration;
 using Membership.Daemon;
 using Membership.Daemon.Groups;
@@ -10,7 +11,6 @@ using Membership.Daemon.Views;
 using Membership.Exploration.Hosts.Steering;
 using Membership.Links;
 using Membership.Node;
-using Membership.Node.Checkpoints;
 using Membership.Quorum;
 using Membership.Replication;
 

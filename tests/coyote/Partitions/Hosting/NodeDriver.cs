@@ -1,9 +1,9 @@
+using Membership.Checkpoints;
 using Membership.Cpg;
 using Membership.Dlm;
 using Membership.Failover;
 using Membership.KeeperContract;
 using Membership.Node;
-using Membership.Node.Checkpoints;
 using Membership.Partitions.Actors;
 using Membership.Partitions.Monitors;
 using Membership.Quorum;

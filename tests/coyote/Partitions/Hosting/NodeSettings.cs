@@ -1,7 +1,7 @@
+using Membership.Checkpoints;
 using Membership.Cpg;
 using Membership.Failover;
 using Membership.Node;
-using Membership.Node.Checkpoints;
 using Membership.Quorum;
 using Membership.Replication;
 using Membership.Totem;

@@ -1,7 +1,7 @@
+using Membership.Checkpoints;
 using Membership.Client;
 using Membership.Client.Replicas;
 using Membership.Cpg;
-using Membership.Node.Checkpoints;
 using Membership.Partitions.Actors;
 using Membership.Partitions.Monitors;
 using Membership.Partitions.Replicas;

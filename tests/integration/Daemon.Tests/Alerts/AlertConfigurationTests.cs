@@ -86,7 +86,7 @@ public sealed class AlertConfigurationTests
     public void First_receiver_is_refused_with_the_names_of_the_old_nodes()
     {
         var (without, with) = (Parse(""), Parse("{ name: a, mail: root }"));
-        var mixed = new QuorumState(null, true, 2, 2, 3, default!, [], 1, false, false, [])
+        var mixed = new QuorumState(null, true, 2, 2, 3, default!, [], 1, false, false, default)
         {
             ProtocolVersion = ProtocolVersions.V5,
             NodesBlockingUpgrade = [new NodeId(2), new NodeId(3)],

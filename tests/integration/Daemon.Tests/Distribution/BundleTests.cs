@@ -2,7 +2,7 @@ using System.Text;
 using Membership.Configuration;
 using Membership.Daemon.Distribution;
 using Membership.Daemon.Reconfiguration;
-using Membership.Node.Distribution;
+using Membership.Distribution;
 using Membership.Quorum;
 using Membership.Settings;
 

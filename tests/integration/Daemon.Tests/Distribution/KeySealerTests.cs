@@ -1,6 +1,6 @@
 using Membership.Daemon.Distribution;
+using Membership.Distribution;
 using Membership.Links;
-using Membership.Node.Distribution;
 
 namespace Membership.Daemon.Tests.Distribution;
 

@@ -1,8 +1,8 @@
 using Membership.Daemon.Distribution;
+using Membership.Distribution;
 using Membership.Failover;
 using Membership.KeeperContract;
 using Membership.Links;
-using Membership.Node.Distribution;
 using static Membership.Daemon.Tests.Problems.ProblemFactsBuilder;
 
 namespace Membership.Daemon.Tests.Distribution;

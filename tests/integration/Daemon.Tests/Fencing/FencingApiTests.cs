@@ -75,7 +75,7 @@ public sealed class FencingApiTests
         var current = new CurrentConfiguration(
             node.Configuration with { Nodes = [first, first with { Name = "n2", Id = Other, FencingLevels = hasDevice ? [[Bmc]] : [] }] });
         var quorumStates = new QuorumHistory(new ViewHistory());
-        quorumStates.Add(new QuorumState(null, true, 2, 2, 2, "", [], 1, false, false, []), 0, 0);
+        quorumStates.Add(new QuorumState(null, true, 2, 2, 2, "", [], 1, false, false, default), 0, 0);
         var feed = new ResourceOutputRouter(null);
         feed.StateHistory.Add(
             FailoverState.Unknown with { IsPrimary = true, Position = new LogPosition(1, 1), Fencing = isReachable ? [Reachable] : [] }, 0);

@@ -95,7 +95,7 @@ public sealed class FencingStateMapperTests
             read with { Nodes = [.. read.Nodes.Select(node => node.Id == machine.Node ? node with { FencingLevels = [[Bmc]] } : node)] });
         var quorumStates = new QuorumHistory(new ViewHistory());
         quorumStates.Add(
-            new QuorumState(null, true, 3, 2, 3, "", [new QuorumMember(machine.Node, 1, isPresent)], 1, false, false, []), 0, 0);
+            new QuorumState(null, true, 3, 2, 3, "", [new QuorumMember(machine.Node, 1, isPresent)], 1, false, false, default), 0, 0);
         var mapper = new FencingStateMapper(
             current, new QuorumProtoMapper(current, new ViewProtoMapper(current)), quorumStates,
             static name => name == "n2" ? TimeSpan.FromSeconds(5) : null);

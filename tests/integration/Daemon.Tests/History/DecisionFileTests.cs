@@ -24,11 +24,11 @@ public sealed class DecisionFileTests : IDisposable
             },
             QuorumRecord.Empty, [new PresentNode(new NodeId(1), false, false, false), new PresentNode(new NodeId(2), false, false, false)],
             false);
-        log.RecordQuorumDecision(input, new QuorumState(null, true, 2, 2, 3, "", [], 1, false, false, []));
+        log.RecordQuorumDecision(input, new QuorumState(null, true, 2, 2, 3, "", [], 1, false, false, default));
         Write(log);
         Assert.Equal((0, "Replayed 1 decision of node 1"), Replay(29));
 
-        log.RecordQuorumDecision(input, new QuorumState(null, true, 1, 2, 3, "", [], 1, false, false, []));
+        log.RecordQuorumDecision(input, new QuorumState(null, true, 1, 2, 3, "", [], 1, false, false, default));
         Write(log);
         Assert.Equal((1, "2026-12-23 04:49:55.000 UTC, line 3, after votes were counted:"), Replay(62));
     }

@@ -11,7 +11,7 @@ namespace Membership.Daemon.Tests.Pacemaker;
 /// <param name="standby">The names of the nodes in standby.</param>
 internal sealed class ImportedPlacement(ClusterConfiguration configuration, IReadOnlyList<string> standby)
 {
-    private static readonly QuorumState Quorate = new(null, true, 1, 1, 1, "", [], 1, false, false, []);
+    private static readonly QuorumState Quorate = new(null, true, 1, 1, 1, "", [], 1, false, false, default);
 
     /// <summary>Returns the nodes of each resource after all nodes have started with nothing running.</summary>
     public ILookup<string, string> Start()

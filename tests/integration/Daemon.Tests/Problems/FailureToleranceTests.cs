@@ -44,7 +44,7 @@ public sealed class FailureToleranceTests
             [.. voters.Select(static voter => new PresentNode(voter.Node, false, true, false))], false);
         var quorum = new QuorumState(
             null, true, 0, 0, 0, "", [.. voters.Select(static voter => new QuorumMember(voter.Node, voter.Votes, true))], 1, false, false,
-            []);
+            QuorumConditions.None);
         return FailureTolerance.Measure(quorum, input, owners, [], isHarmless);
     }
 }

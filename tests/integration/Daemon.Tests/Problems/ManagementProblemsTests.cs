@@ -1,7 +1,7 @@
 using Membership.Daemon.Problems;
 using Membership.Daemon.Views;
+using Membership.Distribution;
 using Membership.Links;
-using Membership.Node.Distribution;
 using static Membership.Daemon.Tests.Problems.ProblemFactsBuilder;
 using ManagedNodeReport = Membership.V1.ManagedNodeReport;
 using ProblemLevel = Membership.V1.ProblemLevel;

@@ -42,7 +42,7 @@ public sealed class NextFailureForecasterTests
         var decision = QuorumRule.Decide(input);
         var quorum = new QuorumState(
             null, decision.IsQuorate, decision.Votes, decision.Needed, decision.Expected, decision.Reason, [], 1, false, false,
-            decision.Flags);
+            decision.Conditions);
 
         Assert.Equal(
             expected,

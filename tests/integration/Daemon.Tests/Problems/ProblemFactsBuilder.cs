@@ -63,7 +63,7 @@ internal sealed class ProblemFactsBuilder
     public FailoverState? Resources { get; set; }
 
     /// <summary>The quorum state. It does not follow changes to the nodes.</summary>
-    public QuorumState Quorum { get; set; } = new(null, true, 3, 2, 3, "", [], 1, false, false, []);
+    public QuorumState Quorum { get; set; } = new(null, true, 3, 2, 3, "", [], 1, false, false, default);
 
     public ProblemFacts Facts => new(
         _configuration, _configuration.Nodes[_self], Ring, IsFresh: true, Quorum,

@@ -31,7 +31,7 @@ public sealed class ChangedNodesTests
         var view = new View(ViewId.Regular(new RingId(new NodeId(1), 1, 1)), [Member(1), Member(3)], null, [], []);
         var state = new QuorumState(
             view, true, 2, 2, 3, $"2 of 3 votes of nodes {new NodeId(1)} and {new NodeId(3)}",
-            [new(new NodeId(1), 1, true), new(new NodeId(3), 1, true)], 1, false, false, []);
+            [new(new NodeId(1), 1, true), new(new NodeId(3), 1, true)], 1, false, false, default);
 
         current.Value = Nodes(1, 2).WithNonVotingNodes([Nodes(4).Nodes[0]]);
         var status = builder.Build(

@@ -3,8 +3,8 @@ using System.Text;
 using Membership.Configuration;
 using Membership.Daemon.Distribution;
 using Membership.Daemon.Reconfiguration;
+using Membership.Distribution;
 using Membership.Links;
-using Membership.Node.Distribution;
 using Membership.Quorum;
 using Membership.Settings;
 

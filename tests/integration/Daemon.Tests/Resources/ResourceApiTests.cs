@@ -32,7 +32,7 @@ public sealed class ResourceApiTests
     {
         var current = new CurrentConfiguration(node.Configuration);
         var quorumStates = new QuorumHistory(new ViewHistory());
-        quorumStates.Add(new QuorumState(null, false, 2, 2, 2, "", [], 1, false, false, []), 0, 0);
+        quorumStates.Add(new QuorumState(null, false, 2, 2, 2, "", [], 1, false, false, default), 0, 0);
         var owner = new NodeId(1);
         var web = new ResourceStatus(
             new ResourceSpec("web", "process", "{}"), ResourceState.Running, owner, owner, "", 1, false, false, null, [], [], null, false);

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Net;
+using Membership.Checkpoints;
 using Membership.Cpg;
 using Membership.Daemon.Infrastructure;
 using Membership.Daemon.Ring;
@@ -8,7 +9,6 @@ using Membership.Links;
 using Membership.Linux;
 using Membership.Namespaces;
 using Membership.Node;
-using Membership.Node.Checkpoints;
 using Membership.Quorum;
 using Membership.Replication;
 using Membership.Totem;

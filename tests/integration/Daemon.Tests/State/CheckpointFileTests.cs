@@ -1,5 +1,5 @@
+using Membership.Checkpoints;
 using Membership.Daemon.State;
-using Membership.Node.Checkpoints;
 
 namespace Membership.Daemon.Tests.State;
 

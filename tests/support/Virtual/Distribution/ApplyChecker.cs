@@ -1,6 +1,6 @@
+using Membership.Distribution;
 using Membership.Failover;
 using Membership.Node;
-using Membership.Node.Distribution;
 using Membership.Quorum;
 using Membership.Replication;
 

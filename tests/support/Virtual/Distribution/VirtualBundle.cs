@@ -1,5 +1,5 @@
+using Membership.Distribution;
 using Membership.Failover;
-using Membership.Node.Distribution;
 using Membership.Quorum;
 
 namespace Membership.Virtual;

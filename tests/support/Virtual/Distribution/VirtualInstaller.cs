@@ -1,7 +1,7 @@
 using System.Diagnostics;
+using Membership.Distribution;
 using Membership.KeeperContract;
 using Membership.Node;
-using Membership.Node.Distribution;
 using Membership.Quorum;
 
 namespace Membership.Virtual;

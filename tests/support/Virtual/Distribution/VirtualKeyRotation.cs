@@ -1,6 +1,6 @@
 using System.Security.Cryptography;
+using Membership.Distribution;
 using Membership.Links;
-using Membership.Node.Distribution;
 
 namespace Membership.Virtual;
 

@@ -155,7 +155,7 @@ internal sealed class CopyFaults(SimulatedCluster world, ReplicatedDatabase data
     {
         if (host.Node is not { Quorum: { IsQuorate: false, Votes: > 0 } quorum }) return;
         (world.MayForceQuorum, world.History.ChecksExclusiveIntervals) = (true, false);
-        host.ChangeQuorum(quorum.Flags.Contains("waiting-for-all")
+        host.ChangeQuorum(quorum.Conditions.HasFlag(QuorumConditions.WaitingForAll)
             ? new QuorumChange.CancelWaitForAll()
             : new QuorumChange.SetExpectedVotes(quorum.Votes));
     }

@@ -1,6 +1,6 @@
+using Membership.Distribution;
 using Membership.Fuzz.Engine;
 using Membership.Links;
-using Membership.Node.Distribution;
 using Membership.Totem;
 
 namespace Membership.Fuzz.Targets;

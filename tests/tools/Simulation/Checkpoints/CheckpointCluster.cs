@@ -1,5 +1,5 @@
+using Membership.Checkpoints;
 using Membership.Failover;
-using Membership.Node.Checkpoints;
 using Membership.Quorum;
 using Membership.Virtual;
 using Membership.Virtual.Witness;

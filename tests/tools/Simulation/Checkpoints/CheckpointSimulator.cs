@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using Membership.Node.Checkpoints;
+using Membership.Checkpoints;
 using Membership.Quorum;
 using Membership.Virtual;
 

@@ -1,4 +1,4 @@
-using Membership.Node.Checkpoints;
+using Membership.Checkpoints;
 using Membership.Quorum;
 using Membership.Tests;
 using Membership.Virtual;

@@ -1,4 +1,4 @@
-using Membership.Node.Checkpoints;
+using Membership.Checkpoints;
 using Membership.Virtual;
 
 namespace Membership.Simulation.Checkpoints;
