@@ -4,7 +4,7 @@ using Membership.Totem;
 
 namespace Membership.Cpg;
 
-/// <summary>This node's replica of all process groups in the cluster. Single-threaded; performs no I/O.</summary>
+/// <summary>This node's copy of all process groups in the cluster. Single-threaded; performs no I/O.</summary>
 /// <remarks>
 /// The inputs are requests from local sessions, views and ordered group messages. A request takes effect only when its message is
 /// delivered, so every node applies it at the same position in the total order. CpgNode.Views.cs describes view changes.

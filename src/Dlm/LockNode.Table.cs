@@ -29,7 +29,7 @@ public sealed partial class LockNode
         if (_haveOrdinaryLeasesExpired && !_table.EarlierLeasesExpired && !_longLeases.CoversUnknownLocks) OnAllLeasesExpired(position);
     }
 
-    void IReplicatedTable.BeginView(LogPosition position, IReadOnlyList<ReplicaMember> members, bool earlierLeasesExpired)
+    void IReplicatedTable.BeginView(LogPosition position, IReadOnlyList<TableMember> members, bool earlierLeasesExpired)
     {
         HashSet<SessionId> sessions = [], interrupted = [];
         HashSet<NodeId> outOfStep = [];
@@ -128,7 +128,7 @@ public sealed partial class LockNode
         writer.WriteRawBytes(_longLeases.CreateReport().ToBytes());
     }
 
-    private static void ReadSessions(ref StateReader reader, ReplicaMember member, HashSet<SessionId> sessions)
+    private static void ReadSessions(ref StateReader reader, TableMember member, HashSet<SessionId> sessions)
     {
         for (var left = reader.ReadUInt32(); left > 0 && !reader.HasFailed; left--)
             sessions.Add(new SessionId(member.Node, member.Incarnation, reader.ReadUInt32()));

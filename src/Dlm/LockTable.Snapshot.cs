@@ -22,7 +22,7 @@ internal sealed partial class LockTable
     private readonly Dictionary<SessionId, LockOwner> _endedSessionsInSnapshot = [];              // ended sessions read from a snapshot
     private int _snapshotNumber;
 
-    /// <summary>An order-independent hash of the table, used to detect replicas that differ.</summary>
+    /// <summary>An order-independent hash, used to detect members whose tables differ.</summary>
     public ulong Digest =>
         _owners.Values.Concat(_endedSessions)
             .SelectMany(static owner => owner.Locks.Values)

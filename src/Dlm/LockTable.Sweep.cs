@@ -42,7 +42,7 @@ internal sealed partial class LockTable
         foreach (var queue in QueuesAfter(_lastSweptLockName))
         {
             names.Add(queue);
-            // Empty queues are not in snapshots, so counting them would make replicas diverge.
+            // Empty queues are not in snapshots, so counting them would make the members' tables diverge.
             if (!queue.IsEmpty && ++count == NamesPerSweep) break;
         }
 

@@ -77,7 +77,7 @@ internal sealed class LongLeaseTracker(DaemonRunId self)
     }
 
     /// <summary>Adopts the newest list of a view's members, and compares it with the table that the view has adopted.</summary>
-    public void BeginView(LogPosition position, IReadOnlyList<ReplicaMember> members, LongLeaseList newest, LockTable table)
+    public void BeginView(LogPosition position, IReadOnlyList<TableMember> members, LongLeaseList newest, LockTable table)
     {
         _members.Clear();
         foreach (var member in members) _members[member.Node] = member.Incarnation;

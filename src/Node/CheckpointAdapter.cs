@@ -7,7 +7,7 @@ using Membership.Totem;
 namespace Membership.Node;
 
 /// <summary>Connects the checkpoints to the ring, to quorum, to the resource table and to the host's disk.</summary>
-internal sealed class CheckpointAdapter(LayerEffectRouter router, ResourceReplica resources) : ICheckpointFacts, ICheckpointEffects
+internal sealed class CheckpointAdapter(LayerEffectRouter router, ResourceTableAdapter resources) : ICheckpointFacts, ICheckpointEffects
 {
     public QuorumState Quorum => router.ReportedQuorum;
 

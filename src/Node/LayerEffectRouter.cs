@@ -14,7 +14,7 @@ namespace Membership.Node;
 /// end of the input that caused them, so that no layer is re-entered while it iterates over its own state.
 /// </summary>
 internal sealed class LayerEffectRouter(
-    NodeId self, LinkLayer links, TotemNode totem, QuorumNode quorum, CpgNode groups, TableReplica[] replicas, NodeTable nodes,
+    NodeId self, LinkLayer links, TotemNode totem, QuorumNode quorum, CpgNode groups, TableAdapter[] tables, NodeTable nodes,
     DecisionLog? decisions, PersistedTableState? tableRecord = null)
     : ILinkEffects, IQuorumMargin, ITotemEffects, IQuorumEffects, ICpgEffects, IDistributionEffects
 {
@@ -25,7 +25,7 @@ internal sealed class LayerEffectRouter(
     public const int ClientQueueBytesMax = 1024 * 1024;
 
     private readonly Queue<(byte Service, DeliveryLevel Level, LatencyHint LatencyHint, byte[] Payload)> _controlMessages = new();
-    private readonly Queue<byte[]> _withheldTableReports = new();   // at most one for each replica
+    private readonly Queue<byte[]> _withheldTableReports = new();   // at most one for each table
     private readonly Queue<PeerUpdate> _peerUpdates = new();
     private INodeEffects _host = null!; // set by Begin before any other call
     private PersistedTableState _tableRecord = tableRecord ?? new(default, []);   // resources and locks share one record
@@ -60,7 +60,7 @@ internal sealed class LayerEffectRouter(
     public ConfigurationDistributor Distributor => field ??= new ConfigurationDistributor(self, quorum, this);
 
     /// <summary>The layer that extends the leases while the token is late.</summary>
-    public PromiseExchange Promises => field ??= new PromiseExchange(self, links, quorum, replicas, this);
+    public PromiseExchange Promises => field ??= new PromiseExchange(self, links, quorum, tables, this);
 
     /// <summary>The layer that keeps the checkpoints. It is created after the router, through which it sends.</summary>
     public CheckpointNode? Checkpoints { get; set; }
@@ -177,10 +177,10 @@ internal sealed class LayerEffectRouter(
     /// <summary>A request that all daemons stop has been delivered.</summary>
     public bool IsClusterStopping { get; private set; }
 
-    /// <summary>Stops renewing the leases of all replicas, so that neither the keeper nor a lock client gets more time.</summary>
+    /// <summary>Stops renewing the leases of all tables, so that neither the keeper nor a lock client gets more time.</summary>
     public void StopRenewingLeases()
     {
-        foreach (var replica in replicas) replica.Replication.StopRenewingLease();
+        foreach (var table in tables) table.Replication.StopRenewingLease();
         Promises.StopRequesting();
     }
 
@@ -252,9 +252,9 @@ internal sealed class LayerEffectRouter(
         service == RingServiceId.Quorum
         && (payload[0] < QuorumServiceRanges.Resources || ReplicationNode.IsStateReport(payload));
 
-    private void NotifyReplicas(QuorumState state)
+    private void NotifyTables(QuorumState state)
     {
-        foreach (var replica in replicas) replica.OnQuorumState(_now, state);
+        foreach (var table in tables) table.OnQuorumState(_now, state);
     }
 
     private void EnqueueControlMessage(
@@ -336,9 +336,9 @@ internal sealed class LayerEffectRouter(
                 DeliveredKinds |= DeliveryKinds.Groups;
                 groups.OnMessage(delivery, payload, this);
                 break;
-            case RingServiceId.Quorum when FindReplicaForMessage(payload) is { } replica:
-                DeliveredKinds |= replica.DeliveryKind;
-                replica.OnMessage(_now, delivery, payload);
+            case RingServiceId.Quorum when FindTableForMessage(payload) is { } table:
+                DeliveredKinds |= table.DeliveryKind;
+                table.OnMessage(_now, delivery, payload);
                 break;
             case RingServiceId.Quorum when payload is [QuorumServiceRanges.Checkpoints, ..]:
                 Checkpoints?.OnMessage(delivery.Sender, payload);
@@ -362,13 +362,13 @@ internal sealed class LayerEffectRouter(
         }
     }
 
-    /// <summary>Returns the replica that owns a message, or null if the message belongs to quorum.</summary>
-    private TableReplica? FindReplicaForMessage(ReadOnlySpan<byte> payload)
+    /// <summary>Returns the table that owns a message, or null if the message belongs to quorum.</summary>
+    private TableAdapter? FindTableForMessage(ReadOnlySpan<byte> payload)
     {
-        TableReplica? owner = null;
-        foreach (var replica in replicas)
+        TableAdapter? owner = null;
+        foreach (var table in tables)
         {
-            if (payload.Length > 0 && payload[0] >= replica.FirstMessageKind) owner = replica;
+            if (payload.Length > 0 && payload[0] >= table.FirstMessageKind) owner = table;
         }
 
         return owner;
@@ -386,7 +386,7 @@ internal sealed class LayerEffectRouter(
 
         Distributor.OnView(view);
         quorum.OnView(_now, view, this);
-        foreach (var replica in replicas) replica.OnView(_now, view, quorum.State, totem.GetLastTokenTimeBeforeRing(view.Id.Ring));
+        foreach (var table in tables) table.OnView(_now, view, quorum.State, totem.GetLastTokenTimeBeforeRing(view.Id.Ring));
         groups.OnView(view, this);
         Checkpoints?.OnView(view);
     }
@@ -396,7 +396,7 @@ internal sealed class LayerEffectRouter(
         quorum.OnRingConfirmed(ring, since);
         var until = since + ReplicationOptions.LeaseDurationFor(quorum.ShortestLeases.LinkDown);
         if (quorum.WitnessVotesExpireAt < until) until = quorum.WitnessVotesExpireAt;
-        foreach (var replica in replicas) replica.OnRingConfirmed(ring, until);
+        foreach (var table in tables) table.OnRingConfirmed(ring, until);
     }
 
     void IQuorumEffects.Submit(ReadOnlySpan<byte> payload)
@@ -410,12 +410,12 @@ internal sealed class LayerEffectRouter(
         decisions?.RecordQuorumDecision(quorum.DecisionInput, state);
         if (_withdrawnQuorum?.View != state.View) _withdrawnQuorum = null;
         if (_withdrawnQuorum is null) _host.Observer.QuorumChanged(state);
-        NotifyReplicas(state);
+        NotifyTables(state);
     }
 
     bool IQuorumMargin.WouldLoseQuorumWithout(IReadOnlyCollection<NodeId> nodes) => quorum.State.WouldLoseQuorumWithout(nodes);
 
-    void IQuorumEffects.DetailsChanged(QuorumState state) => NotifyReplicas(state);
+    void IQuorumEffects.DetailsChanged(QuorumState state) => NotifyTables(state);
 
     void IQuorumEffects.ConfigurationChanged(ClusterConfigurationState state) => _host.Observer.ConfigurationChanged(state);
 
@@ -461,7 +461,7 @@ internal sealed class LayerEffectRouter(
     {
         _withdrawnQuorum = quorum.State.AsWithdrawn();
         _host.Observer.QuorumChanged(_withdrawnQuorum);
-        foreach (var replica in replicas) replica.OnWithdrawn();
+        foreach (var table in tables) table.OnWithdrawn();
     }
 
     void ITotemEffects.Neighbours(NodeSet neighbours)

@@ -7,8 +7,8 @@ using Membership.Totem;
 
 namespace Membership.Node;
 
-/// <summary>This node's replica of the lock table. Locks are replicated separately from resources.</summary>
-internal sealed class LockReplica : TableReplica, ILockEffects
+/// <summary>Connects the lock table to the ring, to quorum and to the host. Locks are replicated separately from resources.</summary>
+internal sealed class LockTableAdapter : TableAdapter, ILockEffects
 {
     /// <summary>An upper bound on the size of the header that replication adds to an operation.</summary>
     private const int OperationHeaderBytesMax = 64;
@@ -23,7 +23,7 @@ internal sealed class LockReplica : TableReplica, ILockEffects
 
     /// <param name="messageBytesMax">The ring's message size limit. The ring drops larger messages.</param>
     /// <param name="longLeases">The long leases that an earlier incarnation persisted, or null if there are none.</param>
-    public LockReplica(
+    public LockTableAdapter(
         ReplicationOptions options, ulong incarnation, IReplicatedTable resources, int messageBytesMax, byte[]? longLeases = null)
     {
         options = options with { SnapshotChunkBytes = Math.Min(options.SnapshotChunkBytes, messageBytesMax / ChunksPerMessage) };

@@ -81,9 +81,9 @@ public sealed partial class MembershipNode : IDisposable
     private readonly TotemNode _totem;
     private readonly QuorumNode _quorum;
     private readonly CpgNode _groups;
-    private readonly ResourceReplica _resources;
-    private readonly LockReplica _locks;
-    private readonly TableReplica[] _replicas;
+    private readonly ResourceTableAdapter _resources;
+    private readonly LockTableAdapter _locks;
+    private readonly TableAdapter[] _tables;
     private readonly LayerEffectRouter _wiring;
     private TimeSpan _shortStallThreshold;
     private TimeSpan _longStallThreshold;
@@ -104,17 +104,19 @@ public sealed partial class MembershipNode : IDisposable
 
         // Cap the group message size at the ring's limit, because a group control message that the ring rejected would be lost.
         _groups = new CpgNode(start.Groups with { MessageBytesMax = Math.Min(start.Groups.MessageBytesMax, start.Totem.MessageBytesMax) });
-        var tables = new ReplicationOptions { Self = start.Totem.Self, SupportedProtocolVersion = start.Quorum.SupportedProtocolVersion };
-        _resources = new ResourceReplica(tables, start.Incarnation.ShortId, start.Resources, start.PersistedTables, start.DecisionRecorder);
+        var replication =
+            new ReplicationOptions { Self = start.Totem.Self, SupportedProtocolVersion = start.Quorum.SupportedProtocolVersion };
+        _resources = new ResourceTableAdapter(
+            replication, start.Incarnation.ShortId, start.Resources, start.PersistedTables, start.DecisionRecorder);
         _resources.Failover.FileStatus = _quorum;
         SetGrace(start.Grace);
-        _locks = new LockReplica(
-            tables with { SnapshotChunkBytes = start.SnapshotChunkBytes, PendingOperationsMax = start.PendingLockOperationsMax },
+        _locks = new LockTableAdapter(
+            replication with { SnapshotChunkBytes = start.SnapshotChunkBytes, PendingOperationsMax = start.PendingLockOperationsMax },
             start.Incarnation.ShortId, _resources.Failover, start.Totem.MessageBytesMax, start.PersistedTables?.LockLongLeases);
         _awaitsQuorumAfterRestart = start.QuorumRecord is not null;
-        _replicas = [_resources, _locks];
+        _tables = [_resources, _locks];
         _wiring = new LayerEffectRouter(
-            start.Totem.Self, _links, _totem, _quorum, _groups, _replicas, start.Totem.Nodes, start.DecisionRecorder,
+            start.Totem.Self, _links, _totem, _quorum, _groups, _tables, start.Totem.Nodes, start.DecisionRecorder,
             start.PersistedTables);
         _links.QuorumMargin = _wiring;
         var adapter = new CheckpointAdapter(_wiring, _resources);
@@ -129,7 +131,7 @@ public sealed partial class MembershipNode : IDisposable
         get
         {
             var earliest = Min(Min(_links.NextDeadline, _totem.NextDeadline), Min(_quorum.NextDeadline, Distribution.NextDeadline));
-            foreach (var replica in _replicas) earliest = Min(earliest, replica.NextDeadline);
+            foreach (var table in _tables) earliest = Min(earliest, table.NextDeadline);
             return Min(Min(earliest, Checkpoints.NextDeadline), _wiring.Promises.NextDeadline);
         }
     }
@@ -203,7 +205,7 @@ public sealed partial class MembershipNode : IDisposable
         _wiring.BeginInput(now, effects);
         _links.Start(now, _wiring);
         _wiring.DrainPeerUpdates();
-        foreach (var replica in _replicas) replica.Start(now, _wiring);
+        foreach (var table in _tables) table.Start(now, _wiring);
         _totem.Start(now, _wiring);
         EndInput();
     }
@@ -239,7 +241,7 @@ public sealed partial class MembershipNode : IDisposable
         _wiring.DrainPeerUpdates();
         _totem.OnTick(now, _wiring);
         _quorum.OnTick(now, _wiring);
-        foreach (var replica in _replicas) replica.OnTick(now);
+        foreach (var table in _tables) table.OnTick(now);
         _wiring.Promises.OnTick(now);
         EndInput();
     }
@@ -552,7 +554,7 @@ public sealed partial class MembershipNode : IDisposable
     {
         _wiring.DrainPeerUpdates();
         BeginLockRecoveryAfterRestart();
-        foreach (var replica in _replicas) replica.EndInput(_lastInputAt);
+        foreach (var table in _tables) table.EndInput(_lastInputAt);
         _totem.Rank = _quorum.State.TieBreakerNode is null ? Resources.Rank : NodeRank.None;   // quorum may depend on that node
         _totem.WitnessVotes = (_quorum.State.WitnessVotes, _quorum.State.WitnessGranted ? _quorum.State.WitnessVotes : 0);
 
@@ -577,7 +579,7 @@ public sealed partial class MembershipNode : IDisposable
         _lastInputName = call;
         var dueAt = _expectedWakeup < _lastInputAt ? _lastInputAt : _expectedWakeup;
         _lastInputAt = now;
-        foreach (var replica in _replicas) replica.BeginInput(now);
+        foreach (var table in _tables) table.BeginInput(now);
         if (_expectedWakeup == Instant.Never || now <= dueAt) return;
         var stall = now - dueAt;
         if (stall < _shortStallThreshold) return;

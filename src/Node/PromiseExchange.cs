@@ -6,10 +6,10 @@ using Membership.Totem;
 namespace Membership.Node;
 
 /// <summary>
-/// Sends this node's requests for promises, answers those of its peers, and passes the result to the replicas' leases
+/// Sends this node's requests for promises, answers those of its peers, and passes the result to the tables' leases
 /// (docs/internals/protocol/leases.md). Its packets bypass the ring and its send queue, and use every link.
 /// </summary>
-internal sealed class PromiseExchange(NodeId self, LinkLayer links, QuorumNode quorum, TableReplica[] replicas, LayerEffectRouter router)
+internal sealed class PromiseExchange(NodeId self, LinkLayer links, QuorumNode quorum, TableAdapter[] tables, LayerEffectRouter router)
 {
     private readonly PromiseCollector _collector = new(self, quorum);
 
@@ -60,7 +60,7 @@ internal sealed class PromiseExchange(NodeId self, LinkLayer links, QuorumNode q
     private void ExtendLeases(Instant now, Instant? promisedUntil)
     {
         if (promisedUntil is not { } until) return;
-        foreach (var replica in replicas) replica.Replication.OnPromised(now, until, replica);
-        if (replicas[0].Replication.LeaseExpiresAt == until) router.Observer.LogEvent(new NodeLogEvent.LeaseExtended(until - now));
+        foreach (var table in tables) table.Replication.OnPromised(now, until, table);
+        if (tables[0].Replication.LeaseExpiresAt == until) router.Observer.LogEvent(new NodeLogEvent.LeaseExtended(until - now));
     }
 }

@@ -5,8 +5,8 @@ using Membership.Replication;
 
 namespace Membership.Node;
 
-/// <summary>This node's replica of the resource table.</summary>
-internal sealed class ResourceReplica : TableReplica, IFailoverEffects
+/// <summary>Connects the resource table to the ring, to quorum and to the host.</summary>
+internal sealed class ResourceTableAdapter : TableAdapter, IFailoverEffects
 {
     private readonly IInlineReplicatedTable _table;
     private readonly DecisionLog? _decisionLog;
@@ -18,7 +18,7 @@ internal sealed class ResourceReplica : TableReplica, IFailoverEffects
     /// <param name="resources">The resources defined in this node's configuration file.</param>
     /// <param name="record">The record that an earlier incarnation persisted, or null on the first start.</param>
     /// <param name="log">The log that records decisions with their inputs, or null to record nothing.</param>
-    public ResourceReplica(
+    public ResourceTableAdapter(
         ReplicationOptions options, ulong incarnation, IReadOnlyList<ResourceSpec> resources, PersistedTableState? record, DecisionLog? log)
     {
         (Failover, _decisionLog) = (new FailoverNode(options.Self, resources), log);

@@ -6,18 +6,18 @@ using Membership.Totem;
 namespace Membership.Node;
 
 /// <summary>
-/// The base class that connects a replicated table to the ring and to quorum. All replicas receive the same calls, so a new replicated
+/// The base class that connects a replicated table to the ring and to quorum. All tables receive the same calls, so a new replicated
 /// table needs only a new subclass.
 /// </summary>
-internal abstract class TableReplica : IReplicationEffects
+internal abstract class TableAdapter : IReplicationEffects
 {
-    /// <summary>The lowest message kind (first byte) of this replica. It owns all kinds below the next replica's first kind.</summary>
+    /// <summary>The lowest message kind (first byte) of this table. It owns all kinds below the next table's first kind.</summary>
     public abstract byte FirstMessageKind { get; }
 
-    /// <summary>The category under which this replica's messages are counted in <see cref="NodeInput"/>.</summary>
+    /// <summary>The category under which this table's messages are counted in <see cref="NodeInput"/>.</summary>
     public abstract DeliveryKinds DeliveryKind { get; }
 
-    /// <summary>The replication protocol instance for this replica's tables.</summary>
+    /// <summary>The replication protocol instance for this table.</summary>
     public abstract ReplicationNode Replication { get; }
 
     /// <summary>The time at which <see cref="OnTick"/> must next be called.</summary>

@@ -19,7 +19,7 @@ public readonly record struct LogPosition(ulong Era, ulong Step)
 /// <param name="ProtocolVersion">
 /// The protocol version in which the local data is encoded. It can be one of the <see cref="EarlierEncodings"/>.
 /// </param>
-public sealed record ReplicaMember(
+public sealed record TableMember(
     NodeId Node, ulong Incarnation, ReadOnlyMemory<byte> Local, uint ProtocolVersion = ProtocolVersions.Oldest)
 {
     /// <summary>
@@ -79,7 +79,7 @@ public interface IReplicatedTable
     /// True if no node outside the view can hold a lease. Otherwise <see cref="OnEarlierLeasesExpired"/> follows, unless the view ends
     /// first.
     /// </param>
-    void BeginView(LogPosition position, IReadOnlyList<ReplicaMember> members, bool earlierLeasesExpired);
+    void BeginView(LogPosition position, IReadOnlyList<TableMember> members, bool earlierLeasesExpired);
 
     /// <summary>Reports that all earlier leases have expired, so no node outside the view holds anything from this position on.</summary>
     void OnEarlierLeasesExpired(LogPosition position);

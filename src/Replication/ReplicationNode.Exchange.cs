@@ -137,7 +137,7 @@ public sealed partial class ReplicationNode
         if (LeaseExpiresAt > now) effects.LeaseRenewed(LeaseExpiresAt);   // renewals are not reported while the tables are unused
         for (var table = 0; table < _tables.Count; table++)
         {
-            ReplicaMember[] members =
+            TableMember[] members =
                 [.. _reports.Select(pair => CreateMember(pair.Key, pair.Value.Incarnation, pair.Value.Report, table))];
             _tables[table].OnQuorumState(_quorum!);   // not null in a primary view
             _tables[table].BeginView(Position, members, EarlierLeasesExpired);
@@ -147,7 +147,7 @@ public sealed partial class ReplicationNode
         CompleteAppliedOperations();
     }
 
-    private ReplicaMember CreateMember(NodeId node, ulong incarnation, ReplicationReport report, int table) =>
+    private TableMember CreateMember(NodeId node, ulong incarnation, ReplicationReport report, int table) =>
         // Not null in a primary view.
         new(node, incarnation, report.Local[table], report.ProtocolVersion)
         {

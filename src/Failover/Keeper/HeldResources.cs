@@ -1,6 +1,6 @@
 using System.Threading.Channels;
 using Membership.Keeper.Balancing;
-using Membership.Keeper.Replicas;
+using Membership.Keeper.Copies;
 using Membership.Keeper.Resources;
 using Membership.Keeper.Runs;
 using Membership.Keeper.Watchdog;

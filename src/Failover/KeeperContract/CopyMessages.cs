@@ -60,8 +60,9 @@ public sealed record CopyWaitSet(IReadOnlyList<CopyReference> Copies, bool MayAc
 public sealed record CopyConnection(uint Node, ulong? Identity, bool IsCaughtUp, ulong LagBytes = 0);
 
 /// <summary>How far the log of an idle copy reaches, or that of all copies for which a primary waits.</summary>
-/// <param name="WasReplica">The data came from a primary by replication.</param>
-public sealed record CopyLogPosition(ulong Database, uint Timeline, ulong Offset, bool WasReplica);
+/// <param name="WasSecondary">The data came from a primary by replication.</param>
+public sealed record CopyLogPosition(
+    ulong Database, uint Timeline, ulong Offset, [property: JsonPropertyName("was_replica")] bool WasSecondary);
 
 /// <summary>How far a primary has written its log, or one of its secondaries has replayed it.</summary>
 /// <param name="LagBytes">How far the replay is behind the primary; 0 while it keeps up.</param>

@@ -165,7 +165,7 @@ internal static class ActivityOperationCodec
     {
         var changes = new GrantTerms[reader.ReadCount(sizeof(uint) + sizeof(ulong) + 1 + sizeof(uint))];
         for (var i = 0; i < changes.Length; i++)
-            changes[i] = new GrantTerms(reader.ReadString(), reader.ReadUInt64(), LapseTerms.Read(ref reader));
+            changes[i] = new GrantTerms(reader.ReadString(), reader.ReadUInt64(), LeaseExpiryTerms.Read(ref reader));
         return changes;
     }
 }

@@ -46,7 +46,7 @@ public static class BranchRule
 
     /// <summary>Returns null if a branch may begin with the data on a node.</summary>
     /// <param name="mayLoseWrites">The operator accepts that other copies may have acknowledged writes that this one lacks.</param>
-    public static BranchRefusal? CheckPromotion(ReplicaSet set, NodeId node, bool mayLoseWrites)
+    public static BranchRefusal? CheckPromotion(CopySet set, NodeId node, bool mayLoseWrites)
     {
         if (set.FindCopy(node) is not { } chosen) return new(BranchRefusalKind.NoCopy, node);
         if (set.Request is { } request) return new(BranchRefusalKind.InProgress, request.Node);
@@ -74,7 +74,7 @@ public static class BranchRule
     }
 
     /// <summary>Returns null if the copy on a node may be replaced by a full copy of the primary.</summary>
-    public static BranchRefusal? CheckRebuild(ReplicaSet set, NodeId node)
+    public static BranchRefusal? CheckRebuild(CopySet set, NodeId node)
     {
         if (set.FindCopy(node) is not { } copy) return new(BranchRefusalKind.NoCopy, node);
         if (!set.Spec.Capabilities.KeepsInSyncSet) return new(BranchRefusalKind.AgentDecides, node);
@@ -86,7 +86,7 @@ public static class BranchRule
 
     /// <summary>Creates the request for a promotion that <see cref="CheckPromotion"/> has allowed.</summary>
     /// <param name="salt">Differs between any two requests, also in different partitions.</param>
-    internal static BranchRequest CreateRequest(ReplicaSet set, NodeId node, bool mayLoseWrites, ulong salt)
+    internal static BranchRequest CreateRequest(CopySet set, NodeId node, bool mayLoseWrites, ulong salt)
     {
         var highest = set.Copies.Select(static copy => copy.Report?.Branch ?? 0).Append(set.Record?.Branch ?? 0).Max();
         var number = Math.Min((highest >> NumberShift) + 1, ushort.MaxValue);

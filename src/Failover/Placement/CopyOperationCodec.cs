@@ -3,7 +3,7 @@ using Membership.Quorum;
 namespace Membership.Failover;
 
 /// <summary>The wire format of the operations on resources with roles. Kind numbers are never reused.</summary>
-internal static class ReplicaOperationCodec
+internal static class CopyOperationCodec
 {
     public const byte FirstKind = 80;
     public const byte ReplayReportKind = 87;

@@ -74,7 +74,7 @@ public enum SyncState
 /// <param name="IsReachable">The node is a member, or its daemon is restarting while the copy keeps running.</param>
 /// <param name="IsStopping">The cluster is stopping the copy.</param>
 /// <param name="Report">The report about the copy's current start; null if it is not running.</param>
-public sealed record ReplicaCopy(NodeId Node, bool IsReachable, bool IsStopping, CopyReport? Report)
+public sealed record DataCopy(NodeId Node, bool IsReachable, bool IsStopping, CopyReport? Report)
 {
     /// <summary>The cluster has started the copy, so a report is there or is coming.</summary>
     public bool IsStarted { get; init; }
@@ -86,7 +86,7 @@ public sealed record ReplicaCopy(NodeId Node, bool IsReachable, bool IsStopping,
     internal bool MayHaveLostData { get; init; }
 
     /// <summary>Returns true if this copy has kept running through a recent failure of the other.</summary>
-    internal bool HasOutlasted(ReplicaCopy other) =>
+    internal bool HasOutlasted(DataCopy other) =>
         other.MayHaveLostData && !IsGoingDown && (other.IsGoingDown || Report?.StartNumber < other.Report?.StartNumber);
 }
 
@@ -104,7 +104,7 @@ public sealed record BranchRequest(NodeId Node, ulong Branch, IReadOnlyList<Node
 /// <param name="Copies">The configured copies, in ascending node order.</param>
 /// <param name="Record">The newest record that a member knows; null if there is none.</param>
 /// <param name="IsCurrent">No newer record can be durable. Otherwise no copy is promoted and the record is not changed.</param>
-public sealed record ReplicaSet(ResourceSpec Spec, IReadOnlyList<ReplicaCopy> Copies, InSyncRecord? Record, bool IsCurrent)
+public sealed record CopySet(ResourceSpec Spec, IReadOnlyList<DataCopy> Copies, InSyncRecord? Record, bool IsCurrent)
 {
     public PrimaryGrant? Primary { get; init; }
 
@@ -149,17 +149,17 @@ public sealed record ReplicaSet(ResourceSpec Spec, IReadOnlyList<ReplicaCopy> Co
             ? report.Detail
             : null;
 
-    // Not null: only a primary role has a replica set.
+    // Not null: only a primary role has a set of copies.
     public ReplicationSpec Replication => Spec.Replication!;
 
-    public ReplicaCopy? FindCopy(NodeId node) => Copies.FirstOrDefault(copy => copy.Node == node);
+    public DataCopy? FindCopy(NodeId node) => Copies.FirstOrDefault(copy => copy.Node == node);
 
     /// <summary>Returns true if the report is about data that must not follow the primary without a rebuild.</summary>
     public bool IsDiverged(CopyReport report) =>
         report.State == CopyState.Diverged
         || (Spec.Capabilities.MarksBranch && Record is { } record && report.State != CopyState.Empty && report.Branch != record.Branch);
 
-    public SyncState GetSyncState(ReplicaCopy copy)
+    public SyncState GetSyncState(DataCopy copy)
     {
         if (Record is not { } record || !Spec.Capabilities.KeepsInSyncSet) return SyncState.Unknown;
         if (!IsCurrent && Primary is null) return SyncState.Unknown;
@@ -183,7 +183,7 @@ public sealed record ReplicaSet(ResourceSpec Spec, IReadOnlyList<ReplicaCopy> Co
             : null;
 
     /// <summary>Returns true for a secondary that replicates from the open primary, and has caught up as far as it is meant to.</summary>
-    public bool IsReplicating(ReplicaCopy copy) =>
+    public bool IsReplicating(DataCopy copy) =>
         OpenPrimary is not null && copy is { IsReachable: true, IsStopping: false, Report.State: CopyState.Following }
         && GetSyncState(copy) is SyncState.InSync or SyncState.Async;
 
@@ -246,10 +246,10 @@ public sealed record ReplicaSet(ResourceSpec Spec, IReadOnlyList<ReplicaCopy> Co
         return (report.Position?.Offset ?? 0) < confirmed ? PromotionObstacle.Behind : null;
     }
 
-    private IEnumerable<ReplicaCopy> ListPeers(NodeId node) => Copies.Where(copy =>
+    private IEnumerable<DataCopy> ListPeers(NodeId node) => Copies.Where(copy =>
         copy.Node != node && copy is { IsReachable: true, IsStarted: true, IsStopping: false } && GetSyncState(copy) == SyncState.InSync);
 
-    private bool OwesPosition(ReplicaCopy peer) =>
+    private bool OwesPosition(DataCopy peer) =>
         peer.Report is not { } report || (LacksPosition(report) && (report.IsCold || ChecksPromotions));
 
     private static bool IsRecovering(CopyReport report) => report.IsCold && LacksPosition(report);

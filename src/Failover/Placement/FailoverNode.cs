@@ -12,7 +12,7 @@ namespace Membership.Failover;
 /// <remarks>Single-threaded; performs no I/O. The host calls <see cref="Settle"/> at the end of each input.</remarks>
 public sealed class FailoverNode : IInlineReplicatedTable
 {
-    private readonly ReplicaContext _context;
+    private readonly LocalContext _context;
     private readonly KeeperTracker _keeper;
     private readonly KeeperReconciler _reconciler;
     private readonly ActivityProber _prober;
@@ -45,7 +45,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
     /// <param name="resources">The resources in this node's configuration file.</param>
     public FailoverNode(NodeId self, IReadOnlyList<ResourceSpec> resources)
     {
-        _context = new ReplicaContext(self) { OwnResources = resources };
+        _context = new LocalContext(self) { OwnResources = resources };
         _keeper = new KeeperTracker(_context, resources.Count > 0 ? KeeperState.Starting : KeeperState.None);
         _fencingReporter = new FencingReporter(_context, _keeper);
         _fencing = new FencingCoordinator(_context, _keeper, _fencingReporter);
@@ -417,7 +417,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
         if (!_context.IsSuspended) _keeper.OnOwnOperation(decoded);
     }
 
-    void IReplicatedTable.BeginView(LogPosition position, IReadOnlyList<ReplicaMember> members, bool earlierLeasesExpired)
+    void IReplicatedTable.BeginView(LogPosition position, IReadOnlyList<TableMember> members, bool earlierLeasesExpired)
     {
         ReportingMember[] reports = [.. members.OrderBy(static member => member.Node).Select(member => ReadReport(member, members))];
         _rideThrough.BeforeView(reports);
@@ -592,7 +592,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
 
     private void MoveTo(LogPosition position) => (_context.Position, Table.Position, _context.HasChanged) = (position, position, true);
 
-    private static ReportingMember ReadReport(ReplicaMember member, IReadOnlyList<ReplicaMember> members)
+    private static ReportingMember ReadReport(TableMember member, IReadOnlyList<TableMember> members)
     {
         var reader = new StateReader(member.Local.Span) { ProtocolVersion = member.ProtocolVersion };
         var report = MemberReport.Read(member.Node, ref reader);

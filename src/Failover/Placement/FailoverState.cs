@@ -83,7 +83,7 @@ public sealed record ResourceStatus(
     public bool IsKeeperStateUnwritable { get; init; }
 
     /// <summary>For a primary role and for each of its copies, the state of all those copies; otherwise null.</summary>
-    public ReplicaSet? Replicas { get; init; }
+    public CopySet? CopySet { get; init; }
 
     /// <summary>The state of a balancer's servers. Empty for other resources.</summary>
     public ServerPool Servers { get; init; } = ServerPool.Empty;

@@ -145,7 +145,7 @@ public sealed class Forecast
         entry is { Activity: { ActiveGrant.IsStopping: false, IsRemoved: false }, Record.IsStopped: false };
 
     private static bool AcceptsWrites(ResourceTable table, InstanceEntry entry) =>
-        !entry.Spec.IsPrimaryRole || table.FindReplicaSet(entry.Name) is not { AreWritesBlocked: true };
+        !entry.Spec.IsPrimaryRole || table.FindCopySet(entry.Name) is not { AreWritesBlocked: true };
 
     private static bool NeedsOperator(InstanceEntry entry) =>
         entry.Activity.IsHeld || (entry.Activity.Traits.IsExclusive && entry.Activity.Doubts.Count > 0);

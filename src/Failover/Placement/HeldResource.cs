@@ -17,7 +17,7 @@ public sealed record HeldResource(NodeId Node, string Name, ulong StartNumber, b
     public bool IsOnHold { get; init; }
 
     /// <summary>The terms that cover whatever policy the keeper may have for the resource.</summary>
-    public LapseTerms Terms { get; init; }
+    public LeaseExpiryTerms Terms { get; init; }
 
     /// <summary>The keeper's policy for the resource. Not sent to other nodes.</summary>
     public LeaseExpiryPolicy Policy { get; init; } = LeaseExpiryPolicy.Stop;
@@ -42,7 +42,7 @@ public sealed record HeldResource(NodeId Node, string Name, ulong StartNumber, b
     internal static void WriteExclusivity(StateWriter writer, IReadOnlyList<HeldResource> all)
     {
         foreach (var resource in all)
-            LapseTermsCodec.Write(writer, resource.IsExclusive switch { null => 0, false => 1, true => 2 }, resource.Terms);
+            LeaseExpiryTermsCodec.Write(writer, resource.IsExclusive switch { null => 0, false => 1, true => 2 }, resource.Terms);
     }
 
     internal static HeldResource[] ReadExclusivity(ref StateReader reader, IReadOnlyList<HeldResource> all)
@@ -50,7 +50,7 @@ public sealed record HeldResource(NodeId Node, string Name, ulong StartNumber, b
         var result = new HeldResource[all.Count];
         for (var i = 0; i < result.Length; i++)
         {
-            var (value, terms) = LapseTermsCodec.Read(ref reader, valueMax: 2);
+            var (value, terms) = LeaseExpiryTermsCodec.Read(ref reader, valueMax: 2);
             result[i] = all[i] with { IsExclusive = value == 0 ? null : value == 2, Terms = terms };
         }
 

@@ -55,7 +55,7 @@ internal readonly record struct InstanceView(string Name, ResourceSpec Spec, ulo
 internal readonly record struct LocalGrant(ulong StartNumber, GrantPhase Phase, bool AwaitsDisks, bool IsExclusiveInKeeper)
 {
     /// <summary>The table's record of how long the instance may outlast the lease.</summary>
-    public LapseTerms Terms { get; init; }
+    public LeaseExpiryTerms Terms { get; init; }
 
     /// <inheritdoc cref="KeeperCommand.Start.Continues"/>
     public ulong ContinuedNumber { get; init; }

@@ -6,11 +6,11 @@ internal static class LeaseExpiryPolicyExtensions
     extension(LeaseExpiryPolicy policy)
     {
         /// <summary>The terms that the table must have on disk before the keeper may use this policy.</summary>
-        public LapseTerms RequiredTerms => policy switch
+        public LeaseExpiryTerms RequiredTerms => policy switch
         {
-            { Guarded: true, Grace: { } grace } => LapseTerms.Create(LapseKind.Guarded, grace),
-            { Guarded: true } => LapseTerms.Unlimited,
-            { Timed: true, Grace: { } grace } => LapseTerms.Create(LapseKind.Timed, grace),
+            { Guarded: true, Grace: { } grace } => LeaseExpiryTerms.Create(LeaseExpiryKind.Guarded, grace),
+            { Guarded: true } => LeaseExpiryTerms.Unlimited,
+            { Timed: true, Grace: { } grace } => LeaseExpiryTerms.Create(LeaseExpiryKind.Timed, grace),
             _ => default,
         };
     }

@@ -3,7 +3,7 @@ using Membership.Quorum;
 namespace Membership.Failover;
 
 /// <summary>The condition that ends a lost grant. The values are replicated.</summary>
-public enum LapseKind : byte
+public enum LeaseExpiryKind : byte
 {
     /// <summary>The end of the lease, unless the instance is exclusive.</summary>
     Lease,
@@ -24,29 +24,29 @@ public enum LapseKind : byte
 /// <summary>What the other nodes must wait for before they take over an instance from an absent node. Each grant has such terms.</summary>
 /// <param name="Kind">What ends the grant once it is lost.</param>
 /// <param name="GraceMilliseconds">The grace; 0 for the kinds that have none.</param>
-public readonly record struct LapseTerms(LapseKind Kind, uint GraceMilliseconds)
+public readonly record struct LeaseExpiryTerms(LeaseExpiryKind Kind, uint GraceMilliseconds)
 {
-    public static LapseTerms Unlimited => new(LapseKind.Unlimited, 0);
+    public static LeaseExpiryTerms Unlimited => new(LeaseExpiryKind.Unlimited, 0);
 
     /// <summary>The instance may still run after the lease has expired, until there is proof of its end.</summary>
-    public bool IsGuarded => Kind is LapseKind.Guarded or LapseKind.Unlimited;
+    public bool IsGuarded => Kind is LeaseExpiryKind.Guarded or LeaseExpiryKind.Unlimited;
 
     /// <summary>Safety depends on these terms, so a restart of the other nodes must not lose them.</summary>
-    public bool MustBeDurable => IsGuarded || Kind == LapseKind.Timed;
+    public bool MustBeDurable => IsGuarded || Kind == LeaseExpiryKind.Timed;
 
     public TimeSpan Grace => TimeSpan.FromMilliseconds(GraceMilliseconds);
 
-    public static LapseTerms Create(LapseKind kind, TimeSpan grace) => new(kind, (uint)Math.Ceiling(grace.TotalMilliseconds));
+    public static LeaseExpiryTerms Create(LeaseExpiryKind kind, TimeSpan grace) => new(kind, (uint)Math.Ceiling(grace.TotalMilliseconds));
 
     /// <summary>Returns the weakest terms that cover both these and the others.</summary>
-    public LapseTerms Union(LapseTerms other) =>
-        Kind == LapseKind.Unlimited || other.Kind == LapseKind.Unlimited
+    public LeaseExpiryTerms Union(LeaseExpiryTerms other) =>
+        Kind == LeaseExpiryKind.Unlimited || other.Kind == LeaseExpiryKind.Unlimited
             ? Unlimited
             : new(
-                IsGuarded || other.IsGuarded ? LapseKind.Guarded : Kind > other.Kind ? Kind : other.Kind,
+                IsGuarded || other.IsGuarded ? LeaseExpiryKind.Guarded : Kind > other.Kind ? Kind : other.Kind,
                 Math.Max(GraceMilliseconds, other.GraceMilliseconds));
 
-    public bool Covers(LapseTerms other) => Union(other) == this;
+    public bool Covers(LeaseExpiryTerms other) => Union(other) == this;
 
     internal void Write(StateWriter writer)
     {
@@ -54,13 +54,13 @@ public readonly record struct LapseTerms(LapseKind Kind, uint GraceMilliseconds)
         writer.WriteUInt32(GraceMilliseconds);
     }
 
-    internal static LapseTerms Read(ref StateReader reader)
+    internal static LeaseExpiryTerms Read(ref StateReader reader)
     {
-        var terms = new LapseTerms((LapseKind)reader.ReadByte(), reader.ReadUInt32());
-        if (terms.Kind > LapseKind.Timed) reader.MarkFailed();
+        var terms = new LeaseExpiryTerms((LeaseExpiryKind)reader.ReadByte(), reader.ReadUInt32());
+        if (terms.Kind > LeaseExpiryKind.Timed) reader.MarkFailed();
         return terms;
     }
 }
 
 /// <summary>The terms of one grant of the sender.</summary>
-public readonly record struct GrantTerms(string Name, ulong StartNumber, LapseTerms Terms);
+public readonly record struct GrantTerms(string Name, ulong StartNumber, LeaseExpiryTerms Terms);

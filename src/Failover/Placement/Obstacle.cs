@@ -64,7 +64,7 @@ public readonly record struct Obstacle
         ObstacleKind.HeldElsewhere => ReasonCodes.HeldElsewhere,
         ObstacleKind.NoCapacity => ReasonCodes.NoCapacity,
         ObstacleKind.Unhealthy => ReasonCodes.Unhealthy,
-        ObstacleKind.NotPromotable when Detail is PromotionRefusal refusal => ReplicaSentences.GetCode(refusal.Cause),
+        ObstacleKind.NotPromotable when Detail is PromotionRefusal refusal => CopySentences.GetCode(refusal.Cause),
         _ => throw new UnreachableException($"obstacle kind {Kind}"),
     };
 

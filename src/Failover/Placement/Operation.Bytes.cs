@@ -14,7 +14,7 @@ public abstract partial record Operation
     {
         var writer = new StateWriter { MapText = mapText };
         if (!TryWriteResourceOperation(writer) && !TryWriteNodeOperation(writer) && !ActivityOperationCodec.TryWrite(writer, this)
-            && !ReplicaOperationCodec.TryWrite(writer, this))
+            && !CopyOperationCodec.TryWrite(writer, this))
             FencingOperationCodec.Write(writer, this);
         return writer.ToArray();
     }
@@ -166,7 +166,7 @@ public abstract partial record Operation
             90 => new QuorumEnding(reader.ReadBoolean()),
             91 => new ResourceGraceEnded(reader.ReadString(), reader.ReadNodeId(), reader.ReadPosition()),
             BatchKind => ReadBatch(ref reader),
-            var kind when kind >= ReplicaOperationCodec.FirstKind => ReplicaOperationCodec.Read(kind, ref reader),
+            var kind when kind >= CopyOperationCodec.FirstKind => CopyOperationCodec.Read(kind, ref reader),
             var kind when kind >= ActivityOperationCodec.FirstKind => ActivityOperationCodec.Read(kind, ref reader),
             var kind => FencingOperationCodec.Read(kind, ref reader),
         };

@@ -8,17 +8,17 @@ namespace Membership.Failover;
 /// <remarks>Part of <see cref="FailoverNode"/>, whose <see cref="FailoverNode.Settle"/> acts on these inputs.</remarks>
 public sealed class RideThrough
 {
-    private readonly ReplicaContext _context;
-    private readonly LapsePolicyCoordinator _policies;
+    private readonly LocalContext _context;
+    private readonly LeaseExpiryCoordinator _policies;
     private readonly SuspensionCoordinator _suspensions;
     private readonly GraceTimers _graces;
     private readonly ResourceGraceTimers _resourceGraces;
     private readonly LeaseReliability _reliability;
 
-    internal RideThrough(ReplicaContext context, KeeperTracker keeper)
+    internal RideThrough(LocalContext context, KeeperTracker keeper)
     {
         _context = context;
-        _policies = new LapsePolicyCoordinator(context, keeper);
+        _policies = new LeaseExpiryCoordinator(context, keeper);
         _suspensions = new SuspensionCoordinator(context, keeper);
         _graces = new GraceTimers(context);
         _resourceGraces = new ResourceGraceTimers(context);

@@ -256,7 +256,8 @@ public sealed partial class HelpTests : IDisposable
     [Fact]
     public async Task Keeper_man_page_lists_exactly_the_keepers_options_and_exit_codes()
     {
-        var help = (await File.ReadAllTextAsync(Path.Combine(SourceTree.Root, "src/Failover/Keeper/KeeperCommandLine.cs"))).Split("\"\"\"")[1];
+        var help = (await File.ReadAllTextAsync(Path.Combine(SourceTree.Root, "src/Failover/Keeper/KeeperCommandLine.cs")))
+            .Split("\"\"\"")[1];
         var options = HelpOptionRegex().Matches(help).Select(static match => match.Groups["name"].Value);
         var codes = help.Split("exit codes: ")[1].Split(", ").Select(static entry => entry.Split(' ')[0]);
 

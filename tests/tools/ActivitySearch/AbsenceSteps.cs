@@ -11,7 +11,7 @@ internal static class AbsenceSteps
         if (!host.IsActive) return;
         if (host.Evidence is { AbsenceId: > 0 }) steps.Add(new Step(StepKind.RepeatEvidence, node));
         if (NodeSets.Enumerate(host.View)[0] != node) return;
-        var nodes = host.Replica.Table.Nodes;
+        var nodes = host.TableVersion.Table.Nodes;
         for (var other = 0; other < world.Hosts.Length; other++)
         {
             var id = NodeSets.Id(other);
@@ -33,7 +33,7 @@ internal static class AbsenceSteps
         var host = world.Hosts[node];
         DaemonSteps.PowerOff(world, other);
         (world.Hosts[other].WriteOff, host.SuspectsOther) = (WriteOff.ConfirmedDown, host.SuspectsOther && !world.IsSound(node));
-        var evidence = new RememberedEvidence(WriteOff.ConfirmedDown, other, host.Replica.Table.Nodes.Absences.Of(NodeSets.Id(other)));
+        var evidence = new RememberedEvidence(WriteOff.ConfirmedDown, other, host.TableVersion.Table.Nodes.Absences.Of(NodeSets.Id(other)));
         if (world.Scenario.RepeatsEvidence) host.Evidence = evidence;
         Submit(world, node, evidence);
     }
@@ -63,7 +63,7 @@ internal static class AbsenceSteps
     public static void EndRestartLease(World world, int node, int other)
     {
         var (target, id) = (world.Hosts[other], NodeSets.Id(other));
-        var incarnation = world.Hosts[node].Replica.Table.Nodes.RestartLeases[id].Incarnation;
+        var incarnation = world.Hosts[node].TableVersion.Table.Nodes.RestartLeases[id].Incarnation;
         if (target.ExtendedBy != 0 && target.ExtendedBy <= incarnation) KeeperSteps.EndLease(target);
         if (target.Incarnation == incarnation) target.HasAnnouncedRestart = false;
         world.Order(node, table => AbsenceEvidence.OnRestartLeaseEnded(table, id, incarnation));
@@ -72,5 +72,5 @@ internal static class AbsenceSteps
     private static bool CanSkipProbe(World world, int node, int other) =>
         world.Configured is { } definition && !world.IsHoldInForce && world.Hosts[other].Copies[definition.Service] == Copy.None
         && !(world.Hosts[node].View.Has(other) && !world.Hosts[other].IsFrozen)
-        && world.Hosts[node].Replica.Find(definition.Instance)?.HasDoubt(NodeSets.Id(other), DoubtCause.NotProbed) == true;
+        && world.Hosts[node].TableVersion.Find(definition.Instance)?.HasDoubt(NodeSets.Id(other), DoubtCause.NotProbed) == true;
 }

@@ -21,7 +21,7 @@ internal static class DaemonSteps
         if (!host.IsFrozen && !host.HasAnnouncedRestart) steps.Add(new Step(StepKind.AnnounceRestart, node));
         if (!world.Budget.Allows(Cost.Departure)) return;
         if (!host.IsFrozen && !host.HasAnnouncedRestart) steps.Add(new Step(StepKind.AnnounceRestart, node, 1));
-        if (host.HasAnnouncedRestart && (!isLeaseStored || host.Replica.Table.Nodes.IsRestarting(NodeSets.Id(node)))) return;
+        if (host.HasAnnouncedRestart && (!isLeaseStored || host.TableVersion.Table.Nodes.IsRestarting(NodeSets.Id(node)))) return;
         steps.Add(new Step(StepKind.Depart, node, 0));
         if (ProbeSteps.Observe(world, node) is not null) steps.Add(new Step(StepKind.Depart, node, 1));
     }
@@ -59,7 +59,7 @@ internal static class DaemonSteps
     {
         var host = world.Hosts[node];
         ViewSteps.Break(world, node);
-        host.Replica = (host.Disk ?? new DiskImage(host.Replica.Table, host.Replica.IsReloaded, isDurable: true)).Restored;
+        host.TableVersion = (host.Disk ?? new DiskImage(host.TableVersion.Table, host.TableVersion.IsReloaded, isDurable: true)).Restored;
         host.Incarnation++;
         (host.StalledDisk, host.Outbox, host.Probe, host.Session, host.LastOrdered) = (null, [], null, 0, 0);
         (host.HasDeparted, host.HasAnnouncedRestart, host.Renews) = (false, false, false);

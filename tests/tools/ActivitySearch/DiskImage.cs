@@ -27,7 +27,7 @@ internal sealed class DiskImage
     }
 
     /// <summary>The table of a daemon that starts from this image.</summary>
-    public Replica Restored => field ??= new Replica(Read(), _isReloaded, this, isFromDisk: true);
+    public TableVersion Restored => field ??= new TableVersion(Read(), _isReloaded, this, isFromDisk: true);
 
     public bool HasSameContent(DiskImage other) => _isReloaded == other._isReloaded && _bytes.AsSpan().SequenceEqual(other._bytes);
 

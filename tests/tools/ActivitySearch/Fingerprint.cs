@@ -13,7 +13,7 @@ internal sealed class Fingerprint
 
     private readonly List<ulong> _numbers = [];
     private readonly ulong[,] _relations = new ulong[3, 3];
-    private readonly Replica[] _disks = new Replica[3];
+    private readonly TableVersion[] _disks = new TableVersion[3];
 
     public ulong Compute(World world)
     {
@@ -23,7 +23,7 @@ internal sealed class Fingerprint
         {
             var host = hosts[node];
             var canEnd = world.Budget.CanReadDisk || host.HasDeparted || host.HasAnnouncedRestart;
-            _disks[node] = canEnd && host.Disk is { } disk ? disk.Restored : host.Replica;
+            _disks[node] = canEnd && host.Disk is { } disk ? disk.Restored : host.TableVersion;
             if (!IsRetired(world, host)) CollectNumbers(host, _disks[node]);
         }
 
@@ -63,15 +63,15 @@ internal sealed class Fingerprint
         return hash.Value;
     }
 
-    private void CollectNumbers(Host host, Replica disk)
+    private void CollectNumbers(Host host, TableVersion disk)
     {
-        foreach (var number in host.Replica.Summary.Numbers) Collect(number);
+        foreach (var number in host.TableVersion.Summary.Numbers) Collect(number);
         foreach (var number in disk.Summary.Numbers) Collect(number);
         for (var index = 0; index < 2; index++)
         {
             Collect(host.Holdings[index].Number);
             foreach (var report in host.Outbox) Collect(report.Holdings[index].Number);
-            for (var node = 0; node < 3; node++) Collect(host.Replica.Summary.Nodes[node].GrantNumbers[index]);
+            for (var node = 0; node < 3; node++) Collect(host.TableVersion.Summary.Nodes[node].GrantNumbers[index]);
         }
     }
 
@@ -96,9 +96,9 @@ internal sealed class Fingerprint
         Hash hash = default;
         if (node == other) AddHost(ref hash, host, node);
         hash.Add(host.View.Has(other), host.Evidence?.Node == other);
-        foreach (var replica in (ReadOnlySpan<Replica>)[host.Replica, _disks[node]])
+        foreach (var version in (ReadOnlySpan<TableVersion>)[host.TableVersion, _disks[node]])
         {
-            ref readonly var known = ref replica.Summary.Nodes[other];
+            ref readonly var known = ref version.Summary.Nodes[other];
             var isSameRun = known.Keeper.Incarnation == peer.Incarnation && !IsRetired(world, peer);
             hash.Add(known.Facts.Value);
             hash.Add(isSameRun ? 1 + peer.Session - known.Keeper.Session : 0);
@@ -106,32 +106,32 @@ internal sealed class Fingerprint
             hash.Add(
                 known.DepartedIncarnation == peer.Incarnation, known.RestartingIncarnation == peer.Incarnation,
                 peer.ExtendedBy != 0 && known.RestartingIncarnation >= peer.ExtendedBy,
-                peer.Evidence is { } evidence && replica.Summary.Nodes[evidence.Node].AbsenceId == evidence.AbsenceId);
+                peer.Evidence is { } evidence && version.Summary.Nodes[evidence.Node].AbsenceId == evidence.AbsenceId);
             if (hasNextView && node != other)
             {
-                hash.Add(replica.Summary.Numbers[1] >> 32 > known.SharedEra);
+                hash.Add(version.Summary.Numbers[1] >> 32 > known.SharedEra);
                 hash.Add(
-                    peer.Replica.Summary.ViewEra > known.SharedEra, _disks[other].Summary.ViewEra > known.SharedEra,
-                    replica.IsNewerThan(peer.Replica), replica.IsNewerThan(_disks[other]));
+                    peer.TableVersion.Summary.ViewEra > known.SharedEra, _disks[other].Summary.ViewEra > known.SharedEra,
+                    version.IsNewerThan(peer.TableVersion), version.IsNewerThan(_disks[other]));
             }
 
             if (node != other) continue;
-            hash.Add(replica.Summary.Facts);
-            foreach (var number in replica.Summary.Numbers) hash.Add(Rank(number));
+            hash.Add(version.Summary.Facts);
+            foreach (var number in version.Summary.Numbers) hash.Add(Rank(number));
         }
 
         if (peer.StalledDisk is null || !host.View.Has(other)) return hash.Value;
-        var grantedAt = host.Replica.Summary.Nodes[node].GrantedAt;
+        var grantedAt = host.TableVersion.Summary.Nodes[node].GrantedAt;
         hash.Add(
             grantedAt[0].IsAfter(peer.StalledAt), grantedAt[1].IsAfter(peer.StalledAt),
-            host.HasAnnouncedRestart && host.Replica.Table.Disks.LastAwaited.IsAfter(peer.StalledAt));
+            host.HasAnnouncedRestart && host.TableVersion.Table.Disks.LastAwaited.IsAfter(peer.StalledAt));
         return hash.Value;
     }
 
     private void AddHost(ref Hash hash, Host host, int node)
     {
-        var nodes = host.Replica.Table.Nodes;
-        ref readonly var own = ref host.Replica.Summary.Nodes[node];
+        var nodes = host.TableVersion.Table.Nodes;
+        ref readonly var own = ref host.TableVersion.Summary.Nodes[node];
         hash.Add(
             host.IsOff, host.IsTransitional, host.StalledDisk is null, host.IsLagging, host.HasDeparted, host.HasAnnouncedRestart,
             host.IsFrozen, host.Session > 0, host.Renews, host.ExtendedBy != 0, host.HasMissedView, host.SuspectsOther,

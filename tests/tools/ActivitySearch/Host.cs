@@ -61,7 +61,7 @@ internal sealed record PendingProbe(LogPosition BeganAt, int Instance, int Servi
 internal sealed record RememberedEvidence(WriteOff Kind, int Node, ulong AbsenceId);
 
 /// <summary>The truth about one node. A daemon that has ended is replaced at once by one that is in no view yet.</summary>
-internal sealed class Host(Replica replica)
+internal sealed class Host(TableVersion version)
 {
     public Pair<Holding> Holdings;
     public Pair<Copy> Copies;
@@ -72,7 +72,7 @@ internal sealed class Host(Replica replica)
 
     public ulong Incarnation { get; set; } = 1;
 
-    public Replica Replica { get; set; } = replica;
+    public TableVersion TableVersion { get; set; } = version;
 
     /// <summary>The members of the daemon's primary view; 0 if it is in none.</summary>
     public int View { get; set; }
@@ -117,7 +117,7 @@ internal sealed class Host(Replica replica)
     /// <summary>The quorum layer lists the other of two nodes as possibly active.</summary>
     public bool SuspectsOther { get; set; }
 
-    public DiskImage? Disk => StalledDisk ?? Replica.Image;
+    public DiskImage? Disk => StalledDisk ?? TableVersion.Image;
 
     public bool IsActive => View != 0 && !IsTransitional;
 

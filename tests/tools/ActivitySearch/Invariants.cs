@@ -9,10 +9,10 @@ internal static class Invariants
     public static string? CheckGrant(World world, int node)
     {
         var host = world.Hosts[node];
-        if (host.HasDeparted && host.Replica.Table.Nodes.Departures.ContainsKey(NodeSets.Id(node)))
+        if (host.HasDeparted && host.TableVersion.Table.Nodes.Departures.ContainsKey(NodeSets.Id(node)))
             return $"n{node + 1} gets a grant after its departure";
         if (host.Session == 0) return $"n{node + 1} gets a grant although no keeper has answered its daemon";
-        if (world.GetDefinition(host.Replica.IsReloaded) is not { } definition) return null;
+        if (world.GetDefinition(host.TableVersion.IsReloaded) is not { } definition) return null;
         for (var other = 0; other < world.Hosts.Length; other++)
         {
             if (other == node) continue;

@@ -22,7 +22,7 @@ internal static class KeeperSteps
 
             // A process may fail at any time, and a stop may take for ever, even after the end of the lease.
             steps.Add(new Step(StepKind.Stop, node, instance));
-            if (host.IsActive && host.Replica.Find(instance) is { } activity && activity.Traits.IsExclusive != holding.IsExclusive)
+            if (host.IsActive && host.TableVersion.Find(instance) is { } activity && activity.Traits.IsExclusive != holding.IsExclusive)
                 steps.Add(new Step(StepKind.ConfirmExclusivity, node, instance));
         }
     }

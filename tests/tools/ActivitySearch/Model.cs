@@ -98,7 +98,9 @@ public static class Model
             case StepKind.AnnounceRestart: DaemonSteps.AnnounceRestart(world, node, isIndefinite: argument == 1); break;
             case StepKind.Crash: DaemonSteps.Crash(world, node); break;
             case StepKind.PowerOff: DaemonSteps.PowerOff(world, node); break;
-            case StepKind.StallDisk: (host.StalledDisk, host.StalledAt) = (host.Replica.Image, host.Replica.Table.Position); break;
+            case StepKind.StallDisk:
+                (host.StalledDisk, host.StalledAt) = (host.TableVersion.Image, host.TableVersion.Table.Position);
+                break;
             case StepKind.Lag: host.IsLagging = true; break;
             case StepKind.Deliver: KeeperSteps.Deliver(world, node); break;
             case StepKind.BeginProbe: host.Probe = ProbeSteps.Observe(world, node); break;

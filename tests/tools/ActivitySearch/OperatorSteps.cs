@@ -18,9 +18,9 @@ internal static class OperatorSteps
         }
 
         if (host.View == 0 || NodeSets.Enumerate(host.View)[0] != node) return;
-        if (world.Scenario.Change != ConfigurationChange.None && !host.Replica.IsReloaded) steps.Add(new Step(StepKind.Reload, node));
-        if (world.GetDefinition(host.Replica.IsReloaded) is not { } definition) return;
-        if (host.Replica.Find(definition.Instance) is not { IsHeld: true }) steps.Add(new Step(StepKind.Hold, node));
+        if (world.Scenario.Change != ConfigurationChange.None && !host.TableVersion.IsReloaded) steps.Add(new Step(StepKind.Reload, node));
+        if (world.GetDefinition(host.TableVersion.IsReloaded) is not { } definition) return;
+        if (host.TableVersion.Find(definition.Instance) is not { IsHeld: true }) steps.Add(new Step(StepKind.Hold, node));
         else if (NodeSets.Enumerate(host.View).All(member => world.Hosts[member].Outbox.Length == 0))
             steps.Add(new Step(StepKind.Release, node));
     }
@@ -28,7 +28,7 @@ internal static class OperatorSteps
     public static void StartByHand(World world, int node, int service)
     {
         var host = world.Hosts[node];
-        var onlyVotes = Array.Exists(world.Hosts, other => other.Replica.Table.Nodes.RunsNoResources(NodeSets.Id(node)));
+        var onlyVotes = Array.Exists(world.Hosts, other => other.TableVersion.Table.Nodes.RunsNoResources(NodeSets.Id(node)));
         var isCovered = world.IsHoldInForce && host.WriteOff == WriteOff.None && !onlyVotes;
         host.Copies[service] = isCovered ? world.GetCoverage(node) : Copy.Unnoticed;
     }

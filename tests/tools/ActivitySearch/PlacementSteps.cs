@@ -11,8 +11,8 @@ internal static class PlacementSteps
         var (host, id) = (world.Hosts[node], NodeSets.Id(node));
         for (var index = 0; index < 2 && host.View != 0; index++)
         {
-            if (host.Replica.Find(index) is not { } instance) continue;
-            if (!instance.IsRemoved && instance.Traits.MayRunOn(id) && SafetyRule.Check(host.Replica.Table, instance, id) is null)
+            if (host.TableVersion.Find(index) is not { } instance) continue;
+            if (!instance.IsRemoved && instance.Traits.MayRunOn(id) && SafetyRule.Check(host.TableVersion.Table, instance, id) is null)
             {
                 steps.Add(new Step(StepKind.Grant, node, index));
                 if (world.Scenario.HasReservations && instance.Grants.Count == 0) steps.Add(new Step(StepKind.Reserve, node, index));
@@ -46,7 +46,7 @@ internal static class PlacementSteps
         var host = world.Hosts[node];
 
         // The step is enabled only if the table has a definition, the instance and the grant.
-        var (definition, instance) = (world.GetDefinition(host.Replica.IsReloaded)!, host.Replica.Find(index)!);
+        var (definition, instance) = (world.GetDefinition(host.TableVersion.IsReloaded)!, host.TableVersion.Find(index)!);
         var grant = instance.FindGrant(NodeSets.Id(node))!.Value;
         var holding = new Holding(grant.Number, definition.Service, instance.Traits.IsExclusive, HasLeaseEnded: false);
         host.LastOrdered = grant.Number;

@@ -14,23 +14,25 @@ internal static class ProbeSteps
         {
             if (host.Outbox.Length == 0) steps.Add(new Step(StepKind.AnswerProbe, node));
         }
-        else if (Observe(world, node) is { } probe && (host.IsLagging || probe.IsActive || IsWanted(host.Replica, node, probe.Instance)))
+        else if (Observe(world, node) is { } probe
+            && (host.IsLagging || probe.IsActive || IsWanted(host.TableVersion, node, probe.Instance)))
         {
             steps.Add(new Step(StepKind.BeginProbe, node));
         }
     }
 
-    public static bool IsWanted(Replica replica, int node, int index) =>
-        replica.Find(index) is { } instance && ProbeEvidence.GetProbeWantedFrom(replica.Table, instance, NodeSets.Id(node)) is not null;
+    public static bool IsWanted(TableVersion version, int node, int index) =>
+        version.Find(index) is { } instance && ProbeEvidence.GetProbeWantedFrom(version.Table, instance, NodeSets.Id(node)) is not null;
 
     /// <summary>Returns what a probe finds now, or null if the keeper cannot probe the instance.</summary>
     public static PendingProbe? Observe(World world, int node)
     {
         var host = world.Hosts[node];
         if (!world.Scenario.CanProbe || host.IsFrozen || host.HasDeparted) return null;
-        if (world.GetDefinition(host.Replica.IsReloaded) is not { } definition || host.Holdings[definition.Instance].Exists) return null;
+        if (world.GetDefinition(host.TableVersion.IsReloaded) is not { } definition || host.Holdings[definition.Instance].Exists)
+            return null;
         var isActive = host.Copies[definition.Service] != Copy.None;
-        return new PendingProbe(host.Replica.Table.Position, definition.Instance, definition.Service, isActive);
+        return new PendingProbe(host.TableVersion.Table.Position, definition.Instance, definition.Service, isActive);
     }
 
     public static Operation.ProbeReport ToReport(PendingProbe? probe) => probe switch

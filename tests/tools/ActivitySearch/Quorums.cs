@@ -39,15 +39,15 @@ internal static class Quorums
     }
 
     public static bool AwaitsDisks(World world, int node, InstanceActivity instance, in Grant grant) =>
-        GetDisks(world, node).GetAwaitedDisks(world.Hosts[node].Replica.Table.Nodes, Describe(world, node), instance, grant).Count > 0;
+        GetDisks(world, node).GetAwaitedDisks(world.Hosts[node].TableVersion.Table.Nodes, Describe(world, node), instance, grant).Count > 0;
 
     public static bool IsRestartLeaseStored(World world, int node) =>
-        GetDisks(world, node).IsRestartLeaseStored(world.Hosts[node].Replica.Table.Nodes, Describe(world, node), NodeSets.Id(node));
+        GetDisks(world, node).IsRestartLeaseStored(world.Hosts[node].TableVersion.Table.Nodes, Describe(world, node), NodeSets.Id(node));
 
     /// <summary>Each member acknowledges the last position that the table awaits, as far as its disk has it.</summary>
     private static DiskAcknowledgements GetDisks(World world, int node)
     {
-        var disks = world.Hosts[node].Replica.Table.Disks.Copy();
+        var disks = world.Hosts[node].TableVersion.Table.Disks.Copy();
         foreach (var member in NodeSets.Enumerate(world.Hosts[node].View))
         {
             var host = world.Hosts[member];

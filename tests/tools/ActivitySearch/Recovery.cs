@@ -23,11 +23,11 @@ internal static class Recovery
 
         // Each of these steps removes its own cause, so the bound is reached only if the table ignores one.
         for (var left = 30; left > 0 && FindRepair(world, definition) is { } repair; left--) world = Model.Apply(world, repair);
-        var replica = world.Hosts[0].Replica;
-        if (replica.Find(definition.Instance) is not { } instance) return "the table has lost the instance";
+        var version = world.Hosts[0].TableVersion;
+        if (version.Find(definition.Instance) is not { } instance) return "the table has lost the instance";
         foreach (var id in NodeSets.Ids(world.Scenario.AllNodes))
         {
-            if (SafetyRule.Check(replica.Table, instance, id) is { } refusal)
+            if (SafetyRule.Check(version.Table, instance, id) is { } refusal)
                 return $"after every repair, a grant to node {id} is refused: {refusal.Kind}, node {refusal.Node}, {refusal.Cause}";
         }
 
@@ -46,7 +46,8 @@ internal static class Recovery
         if (index < 0)
         {
             index = steps.FindIndex(
-                step => step.Kind == StepKind.BeginProbe && ProbeSteps.IsWanted(world.Hosts[0].Replica, step.Node, definition.Instance));
+                step => step.Kind == StepKind.BeginProbe
+                    && ProbeSteps.IsWanted(world.Hosts[0].TableVersion, step.Node, definition.Instance));
         }
 
         return index < 0 ? null : steps[index];

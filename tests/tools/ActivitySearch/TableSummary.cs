@@ -22,11 +22,11 @@ internal struct NodeSummary
 /// <summary>The contents of a table, prepared for <see cref="Fingerprint"/>. Every field that influences a decision must be here.</summary>
 internal sealed class TableSummary
 {
-    public TableSummary(Replica replica)
+    public TableSummary(TableVersion version)
     {
-        var (table, nodes) = (replica.Table, replica.Table.Nodes);
+        var (table, nodes) = (version.Table, version.Table.Nodes);
         Hash facts = default;
-        facts.Add(replica.IsReloaded, replica.IsFromDisk, nodes.Absences.AreUnknown);
+        facts.Add(version.IsReloaded, version.IsFromDisk, nodes.Absences.AreUnknown);
         for (var node = 0; node < Nodes.Length; node++)
         {
             Summarize(ref Nodes[node], nodes, node);
@@ -35,7 +35,7 @@ internal sealed class TableSummary
 
         for (var index = 0; index < 2; index++)
         {
-            if (replica.Find(index) is not { } instance) continue;
+            if (version.Find(index) is not { } instance) continue;
             facts.Add(index == 0, instance.IsHeld, instance.IsRemoved, instance.IsNew, instance.IsReleasedInView && !nodes.IsClear);
             (Numbers[2 * index], Numbers[(2 * index) + 1]) = (instance.LastGrantNumber, instance.OutdatedThrough);
             foreach (var grant in instance.Grants)

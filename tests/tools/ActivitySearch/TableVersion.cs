@@ -7,7 +7,7 @@ namespace Membership.ActivitySearch;
 /// <param name="isReloaded">The table has the configuration after the reload.</param>
 /// <param name="image">Its durable part, as of the position at which that last changed; null if no disk will be read again.</param>
 /// <param name="isFromDisk">A new daemon has read it from its disk.</param>
-internal sealed class Replica(ActivityTable table, bool isReloaded, DiskImage? image, bool isFromDisk = false)
+internal sealed class TableVersion(ActivityTable table, bool isReloaded, DiskImage? image, bool isFromDisk = false)
 {
     public ActivityTable Table => table;
 
@@ -22,6 +22,6 @@ internal sealed class Replica(ActivityTable table, bool isReloaded, DiskImage? i
     public InstanceActivity? Find(int instance) => table.Find(Definition.Names[instance]);
 
     /// <summary>Orders tables as the state exchange does: by position, and a live table before one from a disk.</summary>
-    public bool IsNewerThan(Replica other) =>
+    public bool IsNewerThan(TableVersion other) =>
         table.Position == other.Table.Position ? other.IsFromDisk && !isFromDisk : table.Position.IsAfter(other.Table.Position);
 }

@@ -21,7 +21,7 @@ internal static class ViewSteps
             var host = world.Hosts[node];
             if (!host.IsActive) continue;
             if (host.View != 1 << node && world.Budget.Allows(Cost.View)) steps.Add(new Step(StepKind.Cut, node));
-            var nodes = host.Replica.Table.Nodes;
+            var nodes = host.TableVersion.Table.Nodes;
             if (NodeSets.Enumerate(host.View)[0] != node || nodes.IsClear) continue;
             var absent = NodeSets.Ids(Quorums.GetQuorateAlone(world) & ~host.View);
             if (absent.All(nodes.IsAccountedFor)) steps.Add(new Step(StepKind.Clear, node));
@@ -35,10 +35,10 @@ internal static class ViewSteps
         var newest = world.Hosts[preferred];
         foreach (var node in HaveDiverged(world, members) ? [] : nodes)
         {
-            if (world.Hosts[node].Replica.IsNewerThan(newest.Replica)) newest = world.Hosts[node];
+            if (world.Hosts[node].TableVersion.IsNewerThan(newest.TableVersion)) newest = world.Hosts[node];
         }
 
-        var (adopted, alone) = (newest.Replica, Quorums.GetQuorateAlone(world));
+        var (adopted, alone) = (newest.TableVersion, Quorums.GetQuorateAlone(world));
         var continues = newest.IsActive && (newest.View & ~members) == 0 && (members & ~newest.View & alone) == 0;
         for (var node = 0; node < world.Hosts.Length; node++)
         {
@@ -116,7 +116,7 @@ internal static class ViewSteps
     private static ReportingMember CreateReport(World world, int node)
     {
         var (host, id) = (world.Hosts[node], NodeSets.Id(node));
-        var table = host.Replica.Table;
+        var table = host.TableVersion.Table;
         var held = host.Session > 0 ? KeeperSteps.List(node, host.Holdings) : [];
         var report = new MemberReport(host.IsFrozen ? KeeperState.None : KeeperState.Answering, IsLeaving: false, Digest: 0, held)
         {

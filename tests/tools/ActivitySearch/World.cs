@@ -11,7 +11,7 @@ public sealed class World
     {
         (Scenario, Voters) = (scenario, scenario.AllNodes);
         _definitions = [Definition.Of(scenario, isReloaded: false), Definition.Of(scenario, isReloaded: true)];
-        var empty = new Replica(new ActivityTable(), isReloaded: false, image: null);
+        var empty = new TableVersion(new ActivityTable(), isReloaded: false, image: null);
         Hosts = [.. NodeSets.Enumerate(scenario.AllNodes).Select(_ => new Host(empty))];
     }
 
@@ -48,7 +48,7 @@ public sealed class World
     /// <summary>Applies one operation to the table of a node's view.</summary>
     internal void Order(int node, Action<ActivityTable> operation, bool isReload = false)
     {
-        var before = Hosts[node].Replica;
+        var before = Hosts[node].TableVersion;
         var table = before.Table.Copy();
         table.Position = table.Position with { Step = table.Position.Step + 1 };
         operation(table);
@@ -62,11 +62,11 @@ public sealed class World
         var isDiskNeeded = Budget.CanReadDisk || Array.Exists(Hosts, static host => host.HasDeparted || host.HasAnnouncedRestart);
         var image = isDiskNeeded ? new DiskImage(table, isReloaded, isDurable: true) : null;
         if (earlier is not null && image?.HasSameContent(earlier) == true) image = earlier;
-        var replica = new Replica(table, isReloaded, image);
+        var version = new TableVersion(table, isReloaded, image);
         foreach (var member in NodeSets.Enumerate(view))
         {
             var host = Hosts[member];
-            host.Replica = replica;
+            host.TableVersion = version;
             if (image is null) host.StalledDisk = null;
             else if (host.StalledDisk == image) host.StalledAt = table.Position;
             var isSilent = host.IsFrozen || Array.Exists(host.Outbox, static report => report.Kind == ReportKind.Inventory);

@@ -65,7 +65,7 @@ public class ReplicatedDataForecastTests
         return world;
     }
 
-    private static ReplicaSet? GetSet(SimulatedCluster world) => world.Hosts[^1].Node?.Resources.Resources[0].Replicas;
+    private static CopySet? GetSet(SimulatedCluster world) => world.Hosts[^1].Node?.Resources.Resources[0].CopySet;
 
     private static IEnumerable<string> PredictLoss(SimulatedCluster world, SimulatedHost lost)
     {

@@ -155,11 +155,11 @@ public class RollingRestartTests
         var (world, _) = Boot(2);
         Wait(world);
         var log = Assert.IsType<DecisionLog>(world.Hosts[0].Decisions);
-        var (steps, offset) = (log.Steps.Count, GetStatus(world, Name).Replicas?.Record?.LogOffset);
+        var (steps, offset) = (log.Steps.Count, GetStatus(world, Name).CopySet?.Record?.LogOffset);
 
         Wait(world);
 
-        Assert.True(GetStatus(world, Name).Replicas?.Record?.LogOffset > offset);
+        Assert.True(GetStatus(world, Name).CopySet?.Record?.LogOffset > offset);
         Assert.Equal(steps, log.Steps.Count);
         Move(world, 2);
         Wait(world);

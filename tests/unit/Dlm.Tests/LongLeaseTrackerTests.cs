@@ -23,7 +23,7 @@ public sealed class LongLeaseTrackerTests
             WitnessGranted: (ulong)members < needed, QuorumConditions.None);
 
         tracker.BeginView(
-            new LogPosition(1, 0), [.. nodes.Select(static node => new ReplicaMember(node, 1, default))], LongLeaseList.Empty,
+            new LogPosition(1, 0), [.. nodes.Select(static node => new TableMember(node, 1, default))], LongLeaseList.Empty,
             new LockTable());
 
         Assert.Equal(isPossible, tracker.CanProtectRestartLease(quorum));

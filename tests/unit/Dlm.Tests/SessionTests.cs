@@ -332,7 +332,7 @@ public sealed class SessionTests : ILockEffects
         var (other, writer) = (new NodeId(2), new StateWriter());
         Table.WriteLocal(writer);
         Table.BeginView(
-            new LogPosition(++_era, 0), [new ReplicaMember(Self, 1, writer.ToArray()), new ReplicaMember(other, 1, writer.ToArray())],
+            new LogPosition(++_era, 0), [new TableMember(Self, 1, writer.ToArray()), new TableMember(other, 1, writer.ToArray())],
             earlierLeasesExpired: true);
         Acquire();
         ApplyAll();
@@ -383,7 +383,7 @@ public sealed class SessionTests : ILockEffects
     {
         var writer = new StateWriter();
         Table.WriteLocal(writer);
-        Table.BeginView(new LogPosition(++_era, 0), [new ReplicaMember(Self, 1, writer.ToArray())], earlierLeasesExpired);
+        Table.BeginView(new LogPosition(++_era, 0), [new TableMember(Self, 1, writer.ToArray())], earlierLeasesExpired);
         if (isViewInterrupted) Table.Suspend();
         _node.ProcessPendingWork(1, RemoteLeasesExpireAt, _hasLease, this);
     }

@@ -15,7 +15,7 @@ internal sealed class StubResourceTable : IReplicatedTable
     {
     }
 
-    public void BeginView(LogPosition position, IReadOnlyList<ReplicaMember> members, bool earlierLeasesExpired)
+    public void BeginView(LogPosition position, IReadOnlyList<TableMember> members, bool earlierLeasesExpired)
     {
     }
 

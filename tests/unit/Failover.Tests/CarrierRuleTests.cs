@@ -58,6 +58,6 @@ public sealed class CarrierRuleTests
     private TimeSpan SettleGrace()
     {
         _cluster.RunForSeconds(2);
-        return TimeSpan.FromMilliseconds(_cluster[1].LapsePolicies["ip"].CarrierGraceMs);
+        return TimeSpan.FromMilliseconds(_cluster[1].ExpiryPolicies["ip"].CarrierGraceMs);
     }
 }

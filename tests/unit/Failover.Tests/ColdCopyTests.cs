@@ -24,7 +24,7 @@ public sealed class ColdCopyTests
     [InlineData(99, PromotionObstacle.Behind)]
     [InlineData(100, null)]
     public void Cold_copy_without_its_peer_is_compared_with_the_recorded_offset(int own, PromotionObstacle? expected) =>
-        Assert.Equal(expected, CreateSet(Report(First, own), new ReplicaCopy(Second, false, false, null)).FindObstacle(First));
+        Assert.Equal(expected, CreateSet(Report(First, own), new DataCopy(Second, false, false, null)).FindObstacle(First));
 
     [Fact]
     public void Cold_copy_waits_for_a_peer_that_is_starting_but_not_for_one_that_is_stopped()
@@ -107,9 +107,9 @@ public sealed class ColdCopyTests
         Position = offset is { } end ? new CopyPosition(1, 1, (ulong)end, false) : null,
     };
 
-    private static ReplicaCopy Started(CopyReport? report) => new(Second, true, false, report) { IsStarted = true };
+    private static DataCopy Started(CopyReport? report) => new(Second, true, false, report) { IsStarted = true };
 
-    private static ReplicaSet CreateSet(CopyReport own, ReplicaCopy other) => new(
+    private static CopySet CreateSet(CopyReport own, DataCopy other) => new(
         new ResourceSpec("db", "postgresql", "{}") { Replication = new() }, [Started(own) with { Node = First }, other],
         new InSyncRecord(1, [new(First, 1), new(Second, 2)], [First, Second], []) { LogOffset = Recorded }, IsCurrent: true);
 }

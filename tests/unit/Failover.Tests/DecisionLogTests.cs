@@ -111,7 +111,7 @@ public sealed class DecisionLogTests
         var local = new StateWriter();
         _table.WriteLocal(local);
         // A new node of release 0.1.0 encodes its first report under version 4.
-        ReplicaMember[] members = [new(Self, 1, local.ToArray(), ProtocolVersions.Oldest), new(new NodeId(2), 1, local.ToArray(), 4)];
+        TableMember[] members = [new(Self, 1, local.ToArray(), ProtocolVersions.Oldest), new(new NodeId(2), 1, local.ToArray(), 4)];
         _table.BeginView(new LogPosition(++_era, 0), members, earlierLeasesExpired: true);
         Settle();
 
@@ -125,7 +125,7 @@ public sealed class DecisionLogTests
         _table.OnQuorumState(new QuorumState(null, true, 1, 1, 1, "", [new QuorumMember(Self, 1, true)], 1, false, false, default));
         var local = new StateWriter { ProtocolVersion = version };
         _table.WriteLocal(local);
-        _table.BeginView(new LogPosition(++_era, 0), [new ReplicaMember(Self, 1, local.ToArray(), version)], earlierLeasesExpired: true);
+        _table.BeginView(new LogPosition(++_era, 0), [new TableMember(Self, 1, local.ToArray(), version)], earlierLeasesExpired: true);
         Settle();
     }
 

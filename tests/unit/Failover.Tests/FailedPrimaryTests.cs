@@ -48,7 +48,7 @@ public sealed class FailedPrimaryTests
         List<string> starts = [];
         foreach (var entry in Enumerable.Repeat(table.State.Catalog.Entries, Rounds).SelectMany(static entries => entries))
         {
-            if (table.FindReplicaSet("db")?.Transition is { Awaited: [var awaited, ..] } transition)
+            if (table.FindCopySet("db")?.Transition is { Awaited: [var awaited, ..] } transition)
                 table.Apply(awaited, new Operation.Notified("db", transition.Number, transition.Phase));
             if (entry.Activity.ActiveGrant is not { Node: var node, Number: var number } grant) continue;
             if (grant.IsStopping) table.Apply(node, new Operation.Ended(entry.Name, number, entry.AwaitsStopAfterFailure, false, ""));

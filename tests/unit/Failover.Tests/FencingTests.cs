@@ -59,7 +59,7 @@ public sealed class FencingTests
     {
         var cluster = CreateWithFenceDevices(2, "db exclusive prefer=2", quorateAloneCount: 2);
         var previousOverride = cluster.QuorumStateOverride;
-        cluster.QuorumStateOverride = state => previousOverride(state) with { Conditions = default };   // the cluster has left two-node mode
+        cluster.QuorumStateOverride = state => previousOverride(state) with { Conditions = default };   // two-node mode has ended
         cluster.DeliverQuorumState();
         LosePower(cluster, 2);
         cluster.RunForSeconds(20);

@@ -12,25 +12,25 @@ public sealed class GuardedGrantTests
     [Theory]
     [InlineData(null, false)]
     [InlineData(null, true)]
-    [InlineData(LapseKind.Lease, false)]
-    [InlineData(LapseKind.Lease, true)]
-    [InlineData(LapseKind.Unlimited, false)]
-    [InlineData(LapseKind.Unlimited, true)]
-    public void Grant_stays_guarded_whatever_the_adopted_table_knows(LapseKind? adoptedKind, bool wasOwnerAbsent)
+    [InlineData(LeaseExpiryKind.Lease, false)]
+    [InlineData(LeaseExpiryKind.Lease, true)]
+    [InlineData(LeaseExpiryKind.Unlimited, false)]
+    [InlineData(LeaseExpiryKind.Unlimited, true)]
+    public void Grant_stays_guarded_whatever_the_adopted_table_knows(LeaseExpiryKind? adoptedKind, bool wasOwnerAbsent)
     {
-        var adopted = CreateTable(adoptedKind is { } kind ? new LapseTerms(kind, 0) : null);
+        var adopted = CreateTable(adoptedKind is { } kind ? new LeaseExpiryTerms(kind, 0) : null);
         if (wasOwnerAbsent) BeginView(adopted, 2, CreateAnsweringMember(Other));
 
-        BeginView(adopted, 3, CreateSilentOwner(CreateTable(LapseTerms.Unlimited)), CreateAnsweringMember(Other));
+        BeginView(adopted, 3, CreateSilentOwner(CreateTable(LeaseExpiryTerms.Unlimited)), CreateAnsweringMember(Other));
         AbsenceEvidence.OnClear(adopted);
 
-        Assert.Equal(LapseTerms.Unlimited, FindLostTerms(adopted));
+        Assert.Equal(LeaseExpiryTerms.Unlimited, FindLostTerms(adopted));
     }
 
     [Fact]
     public void Restart_of_the_daemon_leaves_the_terms_that_a_watchdog_can_end()
     {
-        var terms = new LapseTerms(LapseKind.Guarded, 8000);
+        var terms = new LeaseExpiryTerms(LeaseExpiryKind.Guarded, 8000);
         var table = CreateTable(terms);
 
         BeginView(table, 2, CreateSilentOwner(table), CreateAnsweringMember(Other));
@@ -42,15 +42,15 @@ public sealed class GuardedGrantTests
     public void Merge_brings_in_the_guarded_grant_of_an_absent_node()
     {
         var (adopted, member) = (CreateTable(null), CreateAnsweringMember(Other));
-        var memory = TableMemories.Collect(CreateTable(LapseTerms.Unlimited)) with { ViewEra = 2 };
+        var memory = TableMemories.Collect(CreateTable(LeaseExpiryTerms.Unlimited)) with { ViewEra = 2 };
 
         BeginView(adopted, 3, member with { Report = member.Report with { Memory = memory } });
         AbsenceEvidence.OnClear(adopted);
 
-        Assert.Equal(LapseTerms.Unlimited, FindLostTerms(adopted));
+        Assert.Equal(LeaseExpiryTerms.Unlimited, FindLostTerms(adopted));
     }
 
-    private static ActivityTable CreateTable(LapseTerms? ownerTerms)
+    private static ActivityTable CreateTable(LeaseExpiryTerms? ownerTerms)
     {
         var table = TestTable.CreateCatalog("web").Activity;
         if (ownerTerms is { } terms) table.Instances.Single().SetGrant(new Grant(Owner, 1, GrantPhase.Running, false) { Terms = terms });
@@ -67,5 +67,6 @@ public sealed class GuardedGrantTests
         .Install(table, new ViewStart(new LogPosition(era, 0), members, IsClear: false))
         .ApplyReports();
 
-    private static LapseTerms? FindLostTerms(ActivityTable table) => table.Instances.Single().FindDoubt(Owner, DoubtCause.LostGrant)?.Terms;
+    private static LeaseExpiryTerms? FindLostTerms(ActivityTable table) =>
+        table.Instances.Single().FindDoubt(Owner, DoubtCause.LostGrant)?.Terms;
 }

@@ -62,14 +62,14 @@ public sealed class NodeHealthTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void Repeated_lapses_mark_a_node_only_if_the_others_had_quorum_meanwhile(bool haveOthersQuorum)
+    public void Repeated_lease_expiries_mark_a_node_only_if_the_others_had_quorum_meanwhile(bool haveOthersQuorum)
     {
         var cluster = FailoverTestCluster.CreateFormed(3, "web prefer=2");
         var rideThrough = cluster[1].Failover.RideThrough;
         rideThrough.SetGrace(TimeSpan.FromSeconds(8));
         rideThrough.OnLeaseRenewed(cluster.Now, cluster.Now + FailoverTestCluster.LeaseDuration);
 
-        for (var lapse = 0; lapse < 4; lapse++)
+        for (var expiry = 0; expiry < 4; expiry++)
         {
             cluster.FormViews(haveOthersQuorum ? [[1], [2, 3]] : [[1], [2], [3]]);
             cluster.RunForSeconds(6);

@@ -28,7 +28,7 @@ internal sealed class NoteTable : IInlineReplicatedTable
     public void Apply(LogPosition position, NodeId sender, ReadOnlySpan<byte> operation) =>
         _notes = [.. _notes, System.Text.Encoding.UTF8.GetString(operation)];
 
-    public void BeginView(LogPosition position, IReadOnlyList<ReplicaMember> members, bool earlierLeasesExpired)
+    public void BeginView(LogPosition position, IReadOnlyList<TableMember> members, bool earlierLeasesExpired)
     {
     }
 

@@ -31,7 +31,7 @@ public sealed class NotificationTests
 
         cluster.RunForSeconds(2);
 
-        var (address, hook) = (cluster[1].LapsePolicies["web"], cluster[1].LapsePolicies["state"]);
+        var (address, hook) = (cluster[1].ExpiryPolicies["web"], cluster[1].ExpiryPolicies["state"]);
         Assert.Equal((LeaseExpiryAction.Run, address.Grace, false), (hook.Action, hook.Grace, hook.Guarded));
     }
 

@@ -1,5 +1,6 @@
-using Membership.Failover.Replicas;
+using Membership.Failover.Copies;
 using Membership.Links;
+using Membership.Quorum;
 
 namespace Membership.Failover.Tests;
 
@@ -15,7 +16,7 @@ public sealed class RecordEntryTests
     {
         var voters = new RecordVoters([(Author, 2), (Other, 2), (Third, 2)], WitnessVotes: 0, IsPair: false);
         var record = new InSyncRecord(1, [new(Author, 1), new(Other, 2)], [Author], [voters]);
-        var table = new ReplicaTable();
+        var table = new CopyTable();
         table.Records["db"] = new RecordEntry(record, hasLostDisk ? [Author] : []);
         NodeId[] members = [Author, Other];
 

@@ -65,7 +65,7 @@ public sealed class SerializationTests
         new Operation.RecordProposed(
             "db", 7, new InSyncRecord(3, [new(new NodeId(2), 9)], [new NodeId(2)], [new RecordVoters([(new NodeId(2), 2)], 2, false)])),
         new Operation.WitnessHistory(new(History: 9, Number: 7)),
-        new Operation.TermsChanged([new GrantTerms("db", 7, new LapseTerms(LapseKind.Guarded, 8000))]),
+        new Operation.TermsChanged([new GrantTerms("db", 7, new LeaseExpiryTerms(LeaseExpiryKind.Guarded, 8000))]),
         new Operation.GraceEnded(new(2)),
         new Operation.ResourceGraceEnded("web", new(2), new(3, 0)),
         new Operation.QuorumEnding(true),

@@ -88,7 +88,7 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects, IKeeperL
     public TestNode[] PartitionMembers { get; set; } = [];
 
     /// <summary>The last policy that the keeper got for each resource. It confirms them, but does not follow them.</summary>
-    public Dictionary<string, LeaseExpiryPolicy> LapsePolicies { get; } = [];
+    public Dictionary<string, LeaseExpiryPolicy> ExpiryPolicies { get; } = [];
 
     public View? View { get; private set; }
 
@@ -110,9 +110,9 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects, IKeeperL
         if (hasKeeper && Resources.Length > 0) Failover.OnKeeper([], this);
     }
 
-    private void SetLapsePolicy(string name, ulong startNumber, LeaseExpiryPolicy policy) =>
+    private void SetExpiryPolicy(string name, ulong startNumber, LeaseExpiryPolicy policy) =>
         _keeperCommands.Enqueue(
-            () => Failover.OnKeeperEvent(new KeeperEvent.ExpiryPolicySet(name, startNumber, LapsePolicies[name] = policy), this));
+            () => Failover.OnKeeperEvent(new KeeperEvent.ExpiryPolicySet(name, startNumber, ExpiryPolicies[name] = policy), this));
 
     /// <summary>Kills and restarts the daemon. The keeper keeps running and has not yet reported to the new daemon.</summary>
     public void RestartDaemon()
@@ -405,7 +405,7 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects, IKeeperL
             case KeeperCommand.Stop stop: StopResource(stop.Name, stop.StartNumber); break;
             case KeeperCommand.Abandon abandon: AbandonResource(abandon.Name, abandon.StartNumber); break;
             case KeeperCommand.SetHold change: SetResourceHold(change.Name, change.StartNumber, change.IsOnHold); break;
-            case KeeperCommand.SetExpiryPolicy change: SetLapsePolicy(change.Name, change.StartNumber, change.Policy); break;
+            case KeeperCommand.SetExpiryPolicy change: SetExpiryPolicy(change.Name, change.StartNumber, change.Policy); break;
             case KeeperCommand.SetChecks change: ChangedChecks[change.Configured.Name] = change.Configured.Settings; break;
             case KeeperCommand.StopUnmanaged { Target.Name: var name }:
                 StopByHand(name);

@@ -76,17 +76,17 @@ public sealed class WiringTests : IDisposable
             new TotemNode(new TotemOptions { Nodes = cluster.Table, Self = self }, incarnation.ShortId, 0, 2048, _links.FrameBytesMax);
         var quorum = new QuorumNode(
             new QuorumOptions { Self = self, Voters = [new Voter(self, 1), new Voter(other, 1)] }, incarnation.ShortId, null);
-        var resources = new ResourceReplica(new ReplicationOptions { Self = self }, incarnation.ShortId, [], null, null);
-        TableReplica[] replicas =
+        var resources = new ResourceTableAdapter(new ReplicationOptions { Self = self }, incarnation.ShortId, [], null, null);
+        TableAdapter[] tables =
         [
             resources,
-            new LockReplica(
+            new LockTableAdapter(
                 new ReplicationOptions { Self = self, SnapshotChunkBytes = 1000 }, incarnation.ShortId, resources.Failover, 1 << 20),
         ];
         var wiring =
-            new LayerEffectRouter(self, _links, totem, quorum, new CpgNode(new CpgOptions { Self = self }), replicas, cluster.Table, null);
+            new LayerEffectRouter(self, _links, totem, quorum, new CpgNode(new CpgOptions { Self = self }), tables, cluster.Table, null);
         wiring.BeginInput(default, cluster.Nodes[0]);
-        foreach (var replica in replicas) replica.Start(default, wiring);
+        foreach (var table in tables) table.Start(default, wiring);
         totem.Start(default, wiring);
         return ([local, remote], totem, wiring);
     }

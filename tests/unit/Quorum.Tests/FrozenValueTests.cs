@@ -1,5 +1,3 @@
-using Xunit;
-
 namespace Membership.Quorum.Tests;
 
 /// <summary>Checks values that scripts or the daemons of other releases depend on.</summary>

@@ -136,7 +136,7 @@ public partial class DocumentationTests
 
     [Fact]
     public void Every_source_project_has_a_readme() =>
-        Assert.Empty(Repository.SourceProjects.Where(static folder => !Repository.Exists($"{folder}/README.md")));
+        Assert.All(Repository.SourceProjects, static folder => Assert.True(Repository.Exists($"{folder}/README.md"), folder));
 
     [Fact]
     public void Map_of_the_sources_links_every_project()

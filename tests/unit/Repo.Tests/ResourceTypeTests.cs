@@ -19,7 +19,8 @@ public partial class ResourceTypeTests
         $$"""(?:[=!]=|\b(?:is|not|or|case)|Type:|Equals\(|Named\()\s*"(?:{{Names}})"|"(?:{{Names}})"\s*(?:[=!]=|=>|\b(?:when|or)\b)""");
 
     private static IEnumerable<string> Sources => Repository.Files("src", ".cs").Where(static path =>
-        !path.StartsWith("src/Configuration/Importers/", StringComparison.Ordinal) && !path.EndsWith("Descriptor.cs", StringComparison.Ordinal));
+        !path.StartsWith("src/Configuration/Importers/", StringComparison.Ordinal)
+        && !path.EndsWith("Descriptor.cs", StringComparison.Ordinal));
 
     [Fact]
     public void No_code_compares_the_name_of_a_type() => Assert.Empty(Find(Sources.Except(Homonyms), NameComparison));

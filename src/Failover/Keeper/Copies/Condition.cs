@@ -1,4 +1,4 @@
-namespace Membership.Keeper.Replicas;
+namespace Membership.Keeper.Copies;
 
 /// <summary>The health of a run whose owner observes it continuously, for the supervisor's checks. Thread-safe.</summary>
 internal sealed class Condition

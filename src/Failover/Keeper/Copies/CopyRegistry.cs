@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using Membership.KeeperContract;
 
-namespace Membership.Keeper.Replicas;
+namespace Membership.Keeper.Copies;
 
 /// <summary>
 /// The run of a local copy of a resource with roles, as the daemon and the run of the primary role use it. Thread-safe.

@@ -2,7 +2,7 @@ using Membership.Keeper.Fencing;
 using Membership.Keeper.Resources;
 using Membership.KeeperContract;
 
-namespace Membership.Keeper.Replicas;
+namespace Membership.Keeper.Copies;
 
 /// <summary>Assembles the status of a copy for the daemon, and publishes it when it has changed. Thread-safe.</summary>
 /// <param name="notify">Called after <see cref="Published"/> has changed.</param>

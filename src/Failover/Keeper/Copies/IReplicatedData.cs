@@ -1,6 +1,6 @@
 using Membership.KeeperContract;
 
-namespace Membership.Keeper.Replicas;
+namespace Membership.Keeper.Copies;
 
 /// <summary>
 /// The operations on one node's copy of synchronously replicated data. <see cref="ReplicatedCopy"/> decides when to call them.

@@ -3,7 +3,7 @@ using Membership.Keeper.Resources;
 using Membership.KeeperContract;
 using Membership.Linux;
 
-namespace Membership.Keeper.Replicas;
+namespace Membership.Keeper.Copies;
 
 /// <summary>
 /// One run of a copy of synchronously replicated data. One loop carries out the daemon's orders and observes the data between them, so

@@ -2,7 +2,7 @@ using Membership.Keeper.Resources;
 using Membership.KeeperContract;
 using Membership.Linux;
 
-namespace Membership.Keeper.Replicas;
+namespace Membership.Keeper.Copies;
 
 /// <summary>One run of a primary role. It has no processes of its own: it promotes and demotes the local copy.</summary>
 internal sealed class RoleRun(RunContext run, CopyRegistry copies) : IResource

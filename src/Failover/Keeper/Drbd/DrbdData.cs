@@ -1,6 +1,6 @@
+using Membership.Keeper.Copies;
 using Membership.Keeper.Mounts;
 using Membership.Keeper.Processes;
-using Membership.Keeper.Replicas;
 using Membership.Keeper.Resources;
 using Membership.KeeperContract;
 using Membership.Linux;

@@ -1,6 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
-using Membership.Keeper.Replicas;
+using Membership.Keeper.Copies;
 using Membership.Keeper.Resources;
 using Membership.KeeperContract;
 using Membership.Linux;

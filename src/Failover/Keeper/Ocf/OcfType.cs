@@ -1,8 +1,8 @@
+using Membership.Keeper.Copies;
 using Membership.Keeper.Mounts;
 using Membership.Keeper.Ocf.Shims;
 using Membership.Keeper.Processes;
 using Membership.Keeper.Readiness;
-using Membership.Keeper.Replicas;
 using Membership.Keeper.Resources;
 using Membership.KeeperContract;
 using Membership.Settings.Agents;

@@ -39,7 +39,7 @@ internal sealed class DataDirectory(string path, OwnedFiles files, ulong stateId
     public int MajorVersion => int.TryParse(Version, CultureInfo.InvariantCulture, out var version) ? version : 0;
 
     /// <summary>The database was a standby when the keeper first saw it.</summary>
-    public bool WasReplica => files.Read(GetPath(StandbySignal)) is { } text && text != SignalText;
+    public bool WasSecondary => files.Read(GetPath(StandbySignal)) is { } text && text != SignalText;
 
     /// <summary>No cluster has opened the database, and a start as standby would empty its unlogged tables.</summary>
     public bool HasUnloggedTablesToLose =>

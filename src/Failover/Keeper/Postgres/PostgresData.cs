@@ -1,4 +1,4 @@
-using Membership.Keeper.Replicas;
+using Membership.Keeper.Copies;
 using Membership.Keeper.Resources;
 using Membership.KeeperContract;
 
@@ -233,7 +233,7 @@ internal sealed class PostgresData(RunContext run, KeeperServices services) : IR
         var control = await _parts.Programs.ReadControlFileAsync(cancellationToken);
         if (control.GetValueOrDefault("Database cluster state") != "shut down") return;
         var end = LogPositions.ParseLsn(control.GetValueOrDefault("Latest checkpoint location", "")) + CheckpointBytesMax;
-        _unopened = new CopyLogPosition(Data.Database, Data.Timeline, end, WasReplica: false);
+        _unopened = new CopyLogPosition(Data.Database, Data.Timeline, end, WasSecondary: false);
     }
 
     private PostgresPrimary CreatePrimary() => new(

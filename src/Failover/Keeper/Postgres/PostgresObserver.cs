@@ -95,7 +95,7 @@ internal sealed class PostgresObserver(
         return Describe(CopyState.Idle, "an unfinished transaction keeps it closed to readers until there is a primary") with
         {
             IsUsable = true,
-            Position = new CopyLogPosition(data.Database, data.Timeline, end, data.WasReplica),
+            Position = new CopyLogPosition(data.Database, data.Timeline, end, data.WasSecondary),
         };
     }
 
@@ -181,7 +181,9 @@ internal sealed class PostgresObserver(
         return observation with
         {
             IsUsable = observation.Identity != 0,
-            Position = primary.Secured == 0 ? null : new CopyLogPosition(data.Database, data.Timeline, primary.Secured, WasReplica: false),
+            Position = primary.Secured == 0
+                ? null
+                : new CopyLogPosition(data.Database, data.Timeline, primary.Secured, WasSecondary: false),
         };
     }
 
@@ -202,7 +204,7 @@ internal sealed class PostgresObserver(
             NeedsAttention = IsPaused,
             CannotConnect = CannotConnect &= !standby.IsStreaming,
             IsLagging = IsLagging(standby.Replayed, end),
-            Position = isEndKnown ? new CopyLogPosition(data.Database, data.Timeline, end, data.WasReplica) : null,
+            Position = isEndKnown ? new CopyLogPosition(data.Database, data.Timeline, end, data.WasSecondary) : null,
         };
     }
 

@@ -1,4 +1,4 @@
-using Membership.Keeper.Replicas;
+using Membership.Keeper.Copies;
 using Membership.Keeper.Resources;
 
 namespace Membership.Keeper.Postgres;

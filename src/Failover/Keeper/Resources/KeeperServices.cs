@@ -1,7 +1,7 @@
 using Membership.Keeper.Addresses;
+using Membership.Keeper.Copies;
 using Membership.Keeper.Ocf;
 using Membership.Keeper.Processes;
-using Membership.Keeper.Replicas;
 using Membership.Keeper.Routers;
 using Membership.KeeperContract;
 

@@ -1,5 +1,5 @@
 using Membership.Keeper.Balancing;
-using Membership.Keeper.Replicas;
+using Membership.Keeper.Copies;
 using Membership.Keeper.Resources;
 using Membership.KeeperContract;
 

@@ -48,14 +48,14 @@ internal static class AbsenceEvidence
     /// <summary>Returns true if the node has a lost grant that its watchdog can end.</summary>
     public static bool IsCoveredByWatchdog(InstanceActivity instance, NodeId node) =>
         instance.Traits.IsRunByKeeper && instance.FindDoubt(node, DoubtCause.LostGrant)
-            is { Terms.Kind: LapseKind.Guarded } or { IsExclusiveInKeeper: true, Terms.IsGuarded: false };
+            is { Terms.Kind: LeaseExpiryKind.Guarded } or { IsExclusiveInKeeper: true, Terms.IsGuarded: false };
 
     /// <summary>A node has not reported its awaited grants within the grace. They now end with the lease.</summary>
     public static void OnGraceEnded(ActivityTable table, NodeId node)
     {
         foreach (var instance in table.Instances)
         {
-            if (instance.FindDoubt(node, DoubtCause.LostGrant) is { Terms.Kind: LapseKind.Awaited } doubt)
+            if (instance.FindDoubt(node, DoubtCause.LostGrant) is { Terms.Kind: LeaseExpiryKind.Awaited } doubt)
                 instance.SetDoubt(doubt with { Terms = default });
         }
 
@@ -65,7 +65,7 @@ internal static class AbsenceEvidence
     /// <summary>An instance's own grace has passed since its node's lease expired, so its keeper has killed it.</summary>
     public static void OnResourceGraceEnded(ActivityTable table, InstanceActivity instance, NodeId node)
     {
-        if (instance.FindDoubt(node, DoubtCause.LostGrant) is not { Terms.Kind: LapseKind.Timed } doubt) return;
+        if (instance.FindDoubt(node, DoubtCause.LostGrant) is not { Terms.Kind: LeaseExpiryKind.Timed } doubt) return;
         instance.SetDoubt(doubt with { Terms = default });
         ExpireLeases(table, instance);
     }
@@ -118,7 +118,7 @@ internal static class AbsenceEvidence
         if (instance.Doubts.Count == 0 || instance.Traits.IsExclusive) return;
         if (!nodes.IsClear && !(nodes.IsParted && instance.Traits.ServesBothPartitions)) return;
         instance.EndDoubts(
-            doubt => doubt is { Cause: DoubtCause.LostGrant, IsExclusiveInKeeper: false, Terms.Kind: LapseKind.Lease }
+            doubt => doubt is { Cause: DoubtCause.LostGrant, IsExclusiveInKeeper: false, Terms.Kind: LeaseExpiryKind.Lease }
                 && !nodes.RestartLeases.ContainsKey(doubt.Node));
     }
 

@@ -90,7 +90,7 @@ internal static class ActivityCodec
             writer.WriteNodeId(grant.Node);
             writer.WriteUInt64(grant.Number);
             writer.WriteByte((byte)grant.Phase);
-            LapseTermsCodec.Write(writer, grant.IsExclusiveInKeeper ? (byte)1 : (byte)0, grant.Terms);
+            LeaseExpiryTermsCodec.Write(writer, grant.IsExclusiveInKeeper ? (byte)1 : (byte)0, grant.Terms);
             writer.WriteBoolean(grant.HasRun);
             writer.WriteBoolean(grant.IsSuperseded);
         }
@@ -103,7 +103,7 @@ internal static class ActivityCodec
         (instance.IsRemoved, instance.IsNew, instance.OutdatedThrough) = (reader.ReadBoolean(), reader.ReadBoolean(), reader.ReadUInt64());
         for (var left = reader.ReadCount(sizeof(ushort) + 1); left > 0; left--)
         {
-            var (node, (exclusivity, terms)) = (reader.ReadNodeId(), LapseTermsCodec.Read(ref reader, valueMax: 1));
+            var (node, (exclusivity, terms)) = (reader.ReadNodeId(), LeaseExpiryTermsCodec.Read(ref reader, valueMax: 1));
             instance.SetDoubt(new Doubt(node, DoubtCause.LostGrant, default) { IsExclusiveInKeeper = exclusivity == 1, Terms = terms });
         }
 
@@ -117,7 +117,7 @@ internal static class ActivityCodec
         for (var left = reader.ReadCount(sizeof(ushort) + sizeof(ulong) + 4); left > 0; left--)
         {
             var (node, number, phase) = (reader.ReadNodeId(), reader.ReadUInt64(), (GrantPhase)reader.ReadByte());
-            var (exclusivity, terms) = LapseTermsCodec.Read(ref reader, valueMax: 1);
+            var (exclusivity, terms) = LeaseExpiryTermsCodec.Read(ref reader, valueMax: 1);
             var grant = new Grant(node, number, phase, exclusivity == 1) { Terms = terms };
             if (grant.Phase > GrantPhase.StopFailed) reader.MarkFailed();
             instance.SetGrant(grant with { HasRun = reader.ReadBoolean(), IsSuperseded = reader.ReadBoolean() });
@@ -165,7 +165,7 @@ internal static class ActivityCodec
         foreach (var doubt in lost)
         {
             writer.WriteNodeId(doubt.Node);
-            LapseTermsCodec.Write(writer, doubt.IsExclusiveInKeeper ? (byte)1 : (byte)0, doubt.Terms);
+            LeaseExpiryTermsCodec.Write(writer, doubt.IsExclusiveInKeeper ? (byte)1 : (byte)0, doubt.Terms);
         }
     }
 

@@ -31,7 +31,7 @@ internal readonly record struct Doubt(NodeId Node, DoubtCause Cause, LogPosition
     public bool IsExclusiveInKeeper { get; init; }
 
     /// <summary>For a lost grant, the value of <see cref="Grant.Terms"/> when it was lost.</summary>
-    public LapseTerms Terms { get; init; }
+    public LeaseExpiryTerms Terms { get; init; }
 
     /// <summary>The node may run the instance under a grant. The other doubts are about copies that the cluster did not start.</summary>
     public bool IsAboutGrant => Cause is DoubtCause.LostGrant or DoubtCause.MayHaveActed;

@@ -25,7 +25,7 @@ internal readonly record struct Grant(NodeId Node, ulong Number, GrantPhase Phas
     public bool RequestsFencing { get; init; }
 
     /// <summary>How long the keeper may let the instance outlast the lease.</summary>
-    public LapseTerms Terms { get; init; }
+    public LeaseExpiryTerms Terms { get; init; }
 
     /// <summary>The number of the running grant of another name that this one takes over; 0 for a start. It lasts for one view.</summary>
     public ulong ContinuedNumber { get; init; }

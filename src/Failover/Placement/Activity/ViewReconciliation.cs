@@ -137,7 +137,7 @@ internal sealed class ViewReconciliation
         }
         else if (!TableMemories.ListHolders(_table, instance).Contains(node))
         {
-            instance.SetDoubt(new Doubt(node, DoubtCause.LostGrant, _view.Position) { Terms = LapseTerms.Unlimited });
+            instance.SetDoubt(new Doubt(node, DoubtCause.LostGrant, _view.Position) { Terms = LeaseExpiryTerms.Unlimited });
         }
     }
 
@@ -164,7 +164,7 @@ internal sealed class ViewReconciliation
             KeeperEvidence.Restore(_table, instance, resource);
     }
 
-    private void LoseGrant(InstanceActivity instance, NodeId node, bool isExclusiveInKeeper, LapseTerms terms = default)
+    private void LoseGrant(InstanceActivity instance, NodeId node, bool isExclusiveInKeeper, LeaseExpiryTerms terms = default)
     {
         if (instance.HasDoubt(node, DoubtCause.LostGrant)) return;
         instance.SetDoubt(
@@ -177,7 +177,7 @@ internal sealed class ViewReconciliation
         foreach (var node in instance.GetNodesInDoubt(DoubtCause.LostGrant))
         {
             if (instance.FindDoubt(node, DoubtCause.LostGrant) is { } doubt && (doubt.IsExclusiveInKeeper || doubt.Terms.IsGuarded))
-                instance.SetDoubt(doubt with { Terms = LapseTerms.Unlimited });
+                instance.SetDoubt(doubt with { Terms = LeaseExpiryTerms.Unlimited });
         }
     }
 

@@ -2,10 +2,10 @@ using Membership.Links;
 using Membership.Quorum;
 using Membership.Replication;
 
-namespace Membership.Failover.Replicas;
+namespace Membership.Failover.Copies;
 
 /// <summary>The replicated state of all resources with roles, by their names: records, requests, transitions and reports.</summary>
-internal sealed class ReplicaTable
+internal sealed class CopyTable
 {
     public SortedDictionary<string, RecordEntry> Records { get; private init; } = new(StringComparer.Ordinal);
 
@@ -76,7 +76,7 @@ internal sealed class ReplicaTable
         }
     }
 
-    public ReplicaTable Copy() => new()
+    public CopyTable Copy() => new()
     {
         Records = new(Records, StringComparer.Ordinal),
         Requests = new(Requests, StringComparer.Ordinal),
@@ -114,9 +114,9 @@ internal sealed class ReplicaTable
         }
     }
 
-    public static ReplicaTable Read(ref StateReader reader, bool isDurable)
+    public static CopyTable Read(ref StateReader reader, bool isDurable)
     {
-        var table = new ReplicaTable();
+        var table = new CopyTable();
         for (var left = reader.ReadCount(4 * sizeof(ulong)); left > 0; left--)
             table.Records[reader.ReadString()] = new RecordEntry(InSyncRecord.Read(ref reader), reader.ReadNodeIds());
         if (isDurable) return table;

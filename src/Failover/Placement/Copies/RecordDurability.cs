@@ -2,7 +2,7 @@ using Membership.Failover.Activity;
 using Membership.Links;
 using Membership.Quorum;
 
-namespace Membership.Failover.Replicas;
+namespace Membership.Failover.Copies;
 
 /// <summary>
 /// Decides whether a record is on enough disks. It reads the quorum state, so only a node's own actions may depend on it.

@@ -1,7 +1,7 @@
 using Membership.Links;
 using Membership.Replication;
 
-namespace Membership.Failover.Replicas;
+namespace Membership.Failover.Copies;
 
 /// <summary>The newest record of one resource, and what the view knows about newer ones.</summary>
 /// <param name="Forgetful">

@@ -16,7 +16,7 @@ internal sealed class PositionUpdates
     /// <param name="table">The table before the operation.</param>
     public bool TryAdd(ResourceTable table, Instant now, LogPosition position, NodeId sender, ReadOnlySpan<byte> bytes)
     {
-        if (table.State.Catalog.Replicas.Records.Count == 0) return false;
+        if (table.State.Catalog.CopyTable.Records.Count == 0) return false;
         if (Operation.Read(bytes) is not { } operation || !IsUpdate(table, sender, operation)) return false;
         var index = _latest.FindIndex(each => each.Sender == sender && GetKind(each.Operation) == GetKind(operation));
         if (index >= 0)
@@ -45,10 +45,10 @@ internal sealed class PositionUpdates
     private static bool IsUpdate(ResourceTable table, NodeId sender, Operation operation) => operation switch
     {
         Operation.Stored => true,
-        Operation.CopiesReported copies => table.State.Catalog.Replicas.Reports.GetValueOrDefault(sender, [])
+        Operation.CopiesReported copies => table.State.Catalog.CopyTable.Reports.GetValueOrDefault(sender, [])
             .Select(OmitPosition).SequenceEqual(copies.Reports.Select(OmitPosition)),
         Operation.RecordProposed proposal =>
-            table.FindReplicaSet(proposal.Name) is { IsCurrent: true, Request: null, OpenPrimary: { } primary, Record: { } record }
+            table.FindCopySet(proposal.Name) is { IsCurrent: true, Request: null, OpenPrimary: { } primary, Record: { } record }
             && primary.Node == sender && record.HasNode(sender) && record == proposal.Record with { LogOffset = record.LogOffset },
         _ => false,
     };

@@ -43,13 +43,13 @@ public sealed class RecordedTable(FailoverNode table, DecisionLog log) : IInline
     public void Apply(LogPosition position, NodeId sender, ReadOnlySpan<byte> operation)
     {
         // Connection counts and replay positions arrive every few seconds, and would fill the log.
-        if (operation is not [ActivityOperationCodec.ServerReportKind or ReplicaOperationCodec.ReplayReportKind, ..])
+        if (operation is not [ActivityOperationCodec.ServerReportKind or CopyOperationCodec.ReplayReportKind, ..])
             log.RecordOperation(_node.Table, position, sender, operation);
         _table.Apply(position, sender, operation);
     }
 
     /// <inheritdoc/>
-    public void BeginView(LogPosition position, IReadOnlyList<ReplicaMember> members, bool earlierLeasesExpired)
+    public void BeginView(LogPosition position, IReadOnlyList<TableMember> members, bool earlierLeasesExpired)
     {
         var state = new StateWriter { ProtocolVersion = _protocolVersion };
         _table.Write(state);

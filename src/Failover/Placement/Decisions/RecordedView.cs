@@ -13,7 +13,7 @@ namespace Membership.Failover;
 /// <param name="EarlierLeasesExpired">All leases of nodes outside the view have expired.</param>
 /// <param name="Members">The members and their reports.</param>
 internal sealed record RecordedView(uint ProtocolVersion, IReadOnlyDictionary<ulong, IReadOnlyList<ResourceSpec>> Configurations,
-    byte[] State, QuorumState Quorum, LogPosition Position, bool EarlierLeasesExpired, IReadOnlyList<ReplicaMember> Members)
+    byte[] State, QuorumState Quorum, LogPosition Position, bool EarlierLeasesExpired, IReadOnlyList<TableMember> Members)
 {
     /// <summary>The view began under a protocol version whose decisions this release cannot make.</summary>
     public bool IsOfEarlierVersion => ProtocolVersion < ProtocolVersions.Oldest;
@@ -57,11 +57,11 @@ internal sealed record RecordedView(uint ProtocolVersion, IReadOnlyDictionary<ul
         var (state, quorum, position, leasesExpired) =
             (reader.ReadBlob().ToArray(), DecisionCodec.ReadQuorum(ref reader), reader.ReadPosition(),
             reader.ReadBoolean());
-        var members = new ReplicaMember[reader.ReadCount(sizeof(ushort) + sizeof(ulong))];
+        var members = new TableMember[reader.ReadCount(sizeof(ushort) + sizeof(ulong))];
         for (var i = 0; i < members.Length; i++)
         {
             var (node, incarnation, memberVersion) = (reader.ReadNodeId(), reader.ReadUInt64(), reader.ReadUInt32());
-            members[i] = new ReplicaMember(node, incarnation, reader.ReadBlob().ToArray(), memberVersion);
+            members[i] = new TableMember(node, incarnation, reader.ReadBlob().ToArray(), memberVersion);
         }
 
 
@@ -78,7 +78,7 @@ internal sealed record RecordedView(uint ProtocolVersion, IReadOnlyDictionary<ul
         return writer.ToArray();
     }
 
-    private byte[] Anonymize(ReplicaMember member, Func<string, string> mapText)
+    private byte[] Anonymize(TableMember member, Func<string, string> mapText)
     {
         var reader = new StateReader(member.Local.Span) { ProtocolVersion = member.ProtocolVersion };
         var report = MemberReport.Read(member.Node, ref reader);

@@ -5,7 +5,7 @@ using Membership.Quorum;
 namespace Membership.Failover.Explanation;
 
 /// <summary>Turns the state of a resource with roles into sentences that name the ways out.</summary>
-internal static class ReplicaSentences
+internal static class CopySentences
 {
     public static string GetCode(PromotionObstacle cause) => cause switch
     {
@@ -49,7 +49,7 @@ internal static class ReplicaSentences
     };
 
     /// <summary>Explains why no copy can be promoted, if the data is the reason. Returns null otherwise.</summary>
-    public static (CodedSentence Reason, bool NeedsOperator)? DescribeMissingPrimary(ReplicaSet set)
+    public static (CodedSentence Reason, bool NeedsOperator)? DescribeMissingPrimary(CopySet set)
     {
         var name = set.Spec.Name;
         if (!set.Spec.Capabilities.KeepsInSyncSet) return null;
@@ -81,13 +81,13 @@ internal static class ReplicaSentences
             : $"the in-sync copy is on node {copy.Node}, which is absent");
         return (new(ReasonCodes.NotInSync, $"no in-sync copy is available: {NodeText.Join("; ", causes)}; {force}"), true);
 
-        bool CannotBeChecked(ReplicaCopy copy) =>
+        bool CannotBeChecked(DataCopy copy) =>
             copy.Report is { Position: null } report && report.Conditions.HasFlag(CopyConditions.NeedsAttention)
             && set.FindObstacle(copy.Node) == PromotionObstacle.Recovering;
     }
 
     /// <summary>Explains why the primary acknowledges no writes.</summary>
-    public static CodedSentence DescribeBlockedWrites(ReplicaSet set)
+    public static CodedSentence DescribeBlockedWrites(CopySet set)
     {
         var inSync = set.Copies.Count(copy => copy.IsReachable && set.GetSyncState(copy) == SyncState.InSync);
         var cause = inSync < set.Replication.MinInSync ? $"min_in_sync is {set.Replication.MinInSync}, and only the primary is in sync"

@@ -28,10 +28,10 @@ internal sealed class InstanceStatusBuilder(
     public ResourceStatus Build(InstanceEntry entry)
     {
         var (activity, record, wish) = (entry.Activity, entry.Record, entry.Wish);
-        var replicas = ReplicaSets.Describe(catalog, entry, quorum);
-        var finding = activity.ActiveGrant is { } grant ? DescribeGranted(entry, grant) : DescribeUngranted(entry, replicas);
-        if (replicas is { AreWritesBlocked: true } && finding.State is ResourceState.Starting or ResourceState.Running)
-            finding = finding with { Reason = ReplicaSentences.DescribeBlockedWrites(replicas) };
+        var copySet = CopySets.Describe(catalog, entry, quorum);
+        var finding = activity.ActiveGrant is { } grant ? DescribeGranted(entry, grant) : DescribeUngranted(entry, copySet);
+        if (copySet is { AreWritesBlocked: true } && finding.State is ResourceState.Starting or ResourceState.Running)
+            finding = finding with { Reason = CopySentences.DescribeBlockedWrites(copySet) };
         var unmanaged = activity.GetNodesInDoubt(DoubtCause.Unmanaged);
         IReadOnlyList<NodeId> duplicates = finding.Owner is { } owner ? [.. unmanaged.Where(node => node != owner)] : [];
         var mayRunOutside = entry.Holder is not null && activity.Traits.ServesBothPartitions && Nodes.IsParted && !Nodes.IsClear;
@@ -60,9 +60,9 @@ internal sealed class InstanceStatusBuilder(
             IsForgotten = IsLeftRunning(entry),
             CausesFencing = activity.ActiveGrant is { } stuck && fencing.JustifiesFencing(activity, stuck),
             Claims = activity.ResolvedClaims.Count == 0 ? activity.Traits.Claims : [.. activity.Traits.Claims, .. activity.ResolvedClaims],
-            Replicas = entry.Spec is { Replication: not null, CopyOf: { } role }
-                ? ReplicaSets.Describe(catalog, catalog.Find(role), quorum)
-                : replicas,
+            CopySet = entry.Spec is { Replication: not null, CopyOf: { } role }
+                ? CopySets.Describe(catalog, catalog.Find(role), quorum)
+                : copySet,
             AwaitedProbes = activity.IsHeld ? [] : [.. activity.GetNodesInDoubt(DoubtCause.NotProbed).Where(node => node != entry.Holder)],
         };
     }
@@ -158,7 +158,7 @@ internal sealed class InstanceStatusBuilder(
         _ => new(ResourceState.Unknown, node, new(ReasonCodes.StatusUnknown, trouble.Reason)),
     };
 
-    private Finding DescribeUngranted(InstanceEntry entry, ReplicaSet? replicas)
+    private Finding DescribeUngranted(InstanceEntry entry, CopySet? copySet)
     {
         var (activity, wish) = (entry.Activity, entry.Wish);
         if (ActivitySummary.FindRestartingNode(Nodes, activity) is { } restarting)
@@ -186,8 +186,8 @@ internal sealed class InstanceStatusBuilder(
             return new Finding(hasEnded ? ResourceState.Stopped : ResourceState.Unknown, null, placed);
         }
 
-        var transition = catalog.Replicas.Transitions.GetValueOrDefault(entry.Spec.ConfiguredName);
-        if (wish.Target is null && replicas is not null && ReplicaSentences.DescribeMissingPrimary(replicas) is var (cause, isStuck))
+        var transition = catalog.CopyTable.Transitions.GetValueOrDefault(entry.Spec.ConfiguredName);
+        if (wish.Target is null && copySet is not null && CopySentences.DescribeMissingPrimary(copySet) is var (cause, isStuck))
             return new Finding(ResourceState.Blocked, null, cause, isStuck);
         if (wish.Target is not { } target)
         {
@@ -200,7 +200,7 @@ internal sealed class InstanceStatusBuilder(
 
         if (StartConditions.FindWait(catalog, entry, target) is not { } wait)
             return new Finding(
-                ResourceState.Blocked, null, transition is null ? placed : ReplicaSentences.DescribeTransitionWait(transition));
+                ResourceState.Blocked, null, transition is null ? placed : CopySentences.DescribeTransitionWait(transition));
 
         var awaited = wait.Kind == WaitKind.Refused ? FindAwaitedNode(activity, wait.Refusal) : null;
         var needsOperator = wait.Kind == WaitKind.Refused ? NeedsOperator(activity, wait.Refusal) : IsBlockedByUser(wait);

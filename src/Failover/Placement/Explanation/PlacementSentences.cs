@@ -74,7 +74,7 @@ internal static class PlacementSentences
                 + $"{(shortage.Total == 0 ? "none" : $"{shortage.Free} of {shortage.Total} free")}",
             ObstacleKind.Unhealthy => $"node {node} is unhealthy: its attribute {detail} is red",
             ObstacleKind.Going => $"node {node} is about to be fenced",
-            ObstacleKind.NotPromotable when obstacle.Detail is PromotionRefusal refusal => ReplicaSentences.Describe(node, refusal),
+            ObstacleKind.NotPromotable when obstacle.Detail is PromotionRefusal refusal => CopySentences.Describe(node, refusal),
             _ => throw new UnreachableException($"obstacle kind {obstacle.Kind}"),
         };
     }

@@ -53,10 +53,11 @@ internal sealed class WaitSentences(NodeEvidence nodes, FencingPolicy fencing, I
         {
             DoubtCause.LostGrant when nodes.IsRestarting(node) =>
                 new(ReasonCodes.DaemonRestarting, $"it stays on node {node} while the daemon restarts"),
-            DoubtCause.LostGrant when doubt.Terms.Kind == LapseKind.Timed && !FencingPolicy.NeedsProof(nodes, instance, doubt) => new(
+            DoubtCause.LostGrant when doubt.Terms.Kind == LeaseExpiryKind.Timed && !FencingPolicy.NeedsProof(nodes, instance, doubt) => new(
                 ReasonCodes.AwaitsGrace,
                 $"it was on node {node}, where it may still run; {then} when its own grace has passed or that node is known to be off"),
-            DoubtCause.LostGrant when doubt.Terms.Kind == LapseKind.Awaited && !FencingPolicy.NeedsProof(nodes, instance, doubt) => new(
+            DoubtCause.LostGrant when doubt.Terms.Kind == LeaseExpiryKind.Awaited
+                && !FencingPolicy.NeedsProof(nodes, instance, doubt) => new(
                 ReasonCodes.AwaitsGrace,
                 $"it was on node {node}, which may be back in a moment; {then} when the grace has passed or that node is known to be off"),
             DoubtCause.LostGrant when !FencingPolicy.NeedsProof(nodes, instance, doubt) => DescribeLeaseWait(instance, then),

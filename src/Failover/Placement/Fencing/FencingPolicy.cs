@@ -189,7 +189,8 @@ internal sealed class FencingPolicy(FencingState state, ActivityTable activity, 
         WithPredecessor(instance).Any(other => other.IsHeld && other.HasDoubt(node, DoubtCause.LostGrant));
 
     private bool IsInGrace(NodeId node) =>
-        demand.Waiting.Any(instance => instance.FindDoubt(node, DoubtCause.LostGrant)?.Terms.Kind is LapseKind.Awaited or LapseKind.Timed);
+        demand.Waiting.Any(instance =>
+            instance.FindDoubt(node, DoubtCause.LostGrant)?.Terms.Kind is LeaseExpiryKind.Awaited or LeaseExpiryKind.Timed);
 
     private bool CanConflict(InstanceActivity instance, NodeId node) =>
         instance.Traits.MayRunOn(node) || (!instance.IsReleasedInView && demand.Waiting.Contains(instance));

@@ -41,9 +41,9 @@ internal static class ActivitySummary
             ReturnsTo = record.Restart?.Node,
             RestartingOn = isIdleSetHead ? FindRestartingSet(catalog, entry) : FindRestartingNode(catalog.Activity.Nodes, activity),
             IsBlocked = grant is null && IsBlocked(catalog, entry, adoptableOn),
-            Replicas = ReplicaSets.Describe(catalog, entry),
+            CopySet = CopySets.Describe(catalog, entry),
             RestartingCopy = Switchover.FindRestartingCopy(catalog, entry)?.Instance,
-            FollowedCopies = entry.Spec.WithSecondary is { } name ? ReplicaSets.Describe(catalog, catalog.Find(name)) : null,
+            FollowedCopies = entry.Spec.WithSecondary is { } name ? CopySets.Describe(catalog, catalog.Find(name)) : null,
         };
     }
 

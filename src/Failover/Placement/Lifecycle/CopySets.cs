@@ -1,21 +1,21 @@
 using Membership.Failover.Activity;
-using Membership.Failover.Replicas;
+using Membership.Failover.Copies;
 using Membership.Links;
 using Membership.Quorum;
 
 namespace Membership.Failover.Lifecycle;
 
 /// <summary>Builds the snapshot of a resource with roles from the table, and applies the operations on it.</summary>
-internal static class ReplicaSets
+internal static class CopySets
 {
     /// <summary>Returns the snapshot for a primary role, or null for any other instance.</summary>
-    /// <param name="quorum">Null for a replicated decision, which must not read <see cref="ReplicaSet.CanStoreRecord"/>.</param>
-    public static ReplicaSet? Describe(InstanceCatalog catalog, InstanceEntry? role, QuorumState? quorum = null)
+    /// <param name="quorum">Null for a replicated decision, which must not read <see cref="CopySet.CanStoreRecord"/>.</param>
+    public static CopySet? Describe(InstanceCatalog catalog, InstanceEntry? role, QuorumState? quorum = null)
     {
         if (role is not { Spec.IsPrimaryRole: true }) return null;
-        var (nodes, table) = (catalog.Activity.Nodes, catalog.Replicas);
+        var (nodes, table) = (catalog.Activity.Nodes, catalog.CopyTable);
         var entry = table.Records.GetValueOrDefault(role.Name);
-        return new ReplicaSet(
+        return new CopySet(
             role.Spec, [.. ListCopies(catalog, role).Select(copy => DescribeCopy(catalog, copy))], entry?.Record,
             entry is { IsCurrent: true })
         {
@@ -49,7 +49,7 @@ internal static class ReplicaSets
     /// <summary>Applies an operation on a resource with roles. Returns false if it is of another kind or the resource is unknown.</summary>
     public static bool Apply(InstanceCatalog catalog, NodeId sender, Operation operation)
     {
-        var table = catalog.Replicas;
+        var table = catalog.CopyTable;
         switch (operation)
         {
             case Operation.CopiesReported copies: table.Reports[sender] = copies.Reports; break;
@@ -78,18 +78,18 @@ internal static class ReplicaSets
     /// <summary>Drops the promotions that cannot complete, so that none takes effect long after the operator has given up.</summary>
     public static void DropStaleRequests(InstanceCatalog catalog)
     {
-        if (catalog.Replicas.Requests.Count == 0) return;
-        foreach (var (name, request) in catalog.Replicas.Requests.ToList())
+        if (catalog.CopyTable.Requests.Count == 0) return;
+        foreach (var (name, request) in catalog.CopyTable.Requests.ToList())
         {
             var isAlive = Describe(catalog, catalog.Find(name)) is { } set && !(set.Record?.Branch >= request.Branch)
                 && request.Claimants.All(node =>
                     catalog.Activity.Nodes.IsMember(node)
                         && (set.FindCopy(node)?.Report is not null || !set.Spec.Capabilities.KeepsInSyncSet));
-            if (!isAlive) catalog.Replicas.Requests.Remove(name);
+            if (!isAlive) catalog.CopyTable.Requests.Remove(name);
         }
     }
 
-    private static bool MayReplaceRecord(ReplicaSet set, NodeId sender, InSyncRecord next)
+    private static bool MayReplaceRecord(CopySet set, NodeId sender, InSyncRecord next)
     {
         if (set.Request is { } request) return sender == request.Node && next.Branch == request.Branch;
         if (set.Record is not { } record) return !set.Spec.Capabilities.KeepsInSyncSet && set.Copies.All(static copy => copy.IsReachable);
@@ -99,13 +99,13 @@ internal static class ReplicaSets
             && next.InSync.Any(copy => copy.Node == sender && record.InSync.Contains(copy));
     }
 
-    private static ReplicaCopy DescribeCopy(InstanceCatalog catalog, InstanceEntry copy)
+    private static DataCopy DescribeCopy(InstanceCatalog catalog, InstanceEntry copy)
     {
         var (node, nodes) = (copy.Spec.Only[0], catalog.Activity.Nodes);
         var grant = copy.Activity.FindGrant(node);
-        var report = catalog.Replicas.Reports.GetValueOrDefault(node)
+        var report = catalog.CopyTable.Reports.GetValueOrDefault(node)
             ?.FirstOrDefault(each => each.Name == copy.Spec.CopyOf && each.StartNumber == grant?.Number);
-        return new ReplicaCopy(node, nodes.IsMember(node) || nodes.IsRestarting(node), grant is { IsStopping: true }, report)
+        return new DataCopy(node, nodes.IsMember(node) || nodes.IsRestarting(node), grant is { IsStopping: true }, report)
         {
             IsStarted = grant is not null,
             MayHaveLostData = MayHaveLostData(catalog, copy),

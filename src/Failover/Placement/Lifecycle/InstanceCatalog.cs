@@ -1,6 +1,6 @@
 using Membership.Failover.Activity;
+using Membership.Failover.Copies;
 using Membership.Failover.Planner;
-using Membership.Failover.Replicas;
 using Membership.Links;
 using Membership.Quorum;
 
@@ -72,7 +72,7 @@ internal sealed class InstanceCatalog(ActivityTable activity)
 
     public IReadOnlyList<InstanceEntry> Entries => _entries;
 
-    public ReplicaTable Replicas { get; init; } = new();
+    public CopyTable CopyTable { get; init; } = new();
 
     /// <inheritdoc cref="ProtocolFeatures.Observations"/>
     public bool UsesObservations => activity.ProtocolVersion >= ProtocolFeatures.Observations;
@@ -176,7 +176,7 @@ internal sealed class InstanceCatalog(ActivityTable activity)
 
     public InstanceCatalog Copy()
     {
-        var copy = new InstanceCatalog(activity.Copy()) { _indexes = _indexes, Replicas = Replicas.Copy() };
+        var copy = new InstanceCatalog(activity.Copy()) { _indexes = _indexes, CopyTable = CopyTable.Copy() };
 
         // Not null: the copy has the same instances.
         copy._entries = Array.ConvertAll(

@@ -80,7 +80,7 @@ internal static class InstanceEvents
         record.Restart = entry.HasFailedOn(node) || record.IsStopped ? null : (node, ended.StartNumber);
 
         // An earlier move does not ask for the promotion of a copy that has failed since.
-        if (ReplicaSets.MayHaveLostData(catalog, entry) && catalog.Find(entry.Spec.ConfiguredName) is { } role) ForgetMove(role, node);
+        if (CopySets.MayHaveLostData(catalog, entry) && catalog.Find(entry.Spec.ConfiguredName) is { } role) ForgetMove(role, node);
         if (!entry.HasFailedOn(node)) return;
         if (ended.Failure == RunFailureKind.AddressInUse && catalog.FindSetHead(entry.Instance) is not null) return;
 

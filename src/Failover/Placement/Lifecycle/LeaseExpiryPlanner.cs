@@ -4,10 +4,10 @@ using Membership.Links;
 namespace Membership.Failover.Lifecycle;
 
 /// <summary>The policy that an instance should have in the keeper, and the terms that its grant should have in the table.</summary>
-internal readonly record struct LapsePlan(LeaseExpiryPolicy Policy, LapseTerms Terms);
+internal readonly record struct LeaseExpiryPlan(LeaseExpiryPolicy Policy, LeaseExpiryTerms Terms);
 
 /// <summary>Decides how each instance on one node rides through an expiry of that node's lease. It changes nothing.</summary>
-internal sealed class LapsePlanner
+internal sealed class LeaseExpiryPlanner
 {
     private readonly InstanceCatalog _catalog;
     private readonly CarrierRule _carrier;
@@ -19,12 +19,12 @@ internal sealed class LapsePlanner
     private readonly HashSet<Instance> _sharingLocks = [];
     private readonly HashSet<Instance> _exclusiveGroups = [];   // by their heads
     private readonly HashSet<Instance> _awaitedGroups = [];     // by their heads
-    private readonly Dictionary<Instance, LapseTerms> _timedGroups = [];   // by their heads
+    private readonly Dictionary<Instance, LeaseExpiryTerms> _timedGroups = [];   // by their heads
     private readonly Dictionary<Instance, LeaseExpiryAction> _actions = [];
 
     /// <param name="neverFrozen">The instances that opt out of freezing.</param>
     /// <param name="ownGraces">The instances that have their own grace.</param>
-    public LapsePlanner(
+    public LeaseExpiryPlanner(
         InstanceCatalog catalog, Candidate[] members, NodeId node, TimeSpan grace, IReadOnlySet<string> neverFrozen,
         IReadOnlyDictionary<string, TimeSpan> ownGraces)
     {
@@ -43,19 +43,19 @@ internal sealed class LapsePlanner
         {
             if (FindOwnGrace(entry.Instance) is not { } own || ChooseAction(entry.Instance) != LeaseExpiryAction.Run) continue;
             var head = entry.Instance.FindHead();
-            _timedGroups[head] = _timedGroups.GetValueOrDefault(head).Union(LapseTerms.Create(LapseKind.Timed, own));
+            _timedGroups[head] = _timedGroups.GetValueOrDefault(head).Union(LeaseExpiryTerms.Create(LeaseExpiryKind.Timed, own));
         }
     }
 
     /// <summary>Plans for an instance of the table.</summary>
-    public LapsePlan Plan(Instance instance)
+    public LeaseExpiryPlan Plan(Instance instance)
     {
         var (spec, head, action) = (instance.Spec, instance.FindHead(), ChooseAction(instance));
         var isKept = _keptForHold.Contains(instance);
         var isCostlyToMove = isKept || _exclusiveGroups.Contains(head) || _awaitedGroups.Contains(head);
         var carrierGraceMs = spec.Capabilities.IsAddress ? (long)_carrier.GetGrace(instance, isCostlyToMove).TotalMilliseconds : 0;
         if (action == LeaseExpiryAction.Stop)
-            return new LapsePlan(LeaseExpiryPolicy.Stop with { CarrierGraceMs = carrierGraceMs }, default);
+            return new LeaseExpiryPlan(LeaseExpiryPolicy.Stop with { CarrierGraceMs = carrierGraceMs }, default);
 
         // A silenced address serves nobody, but must not leave the held service behind it. No other node can run this node's copy.
         var isGuarded = spec.Exclusive || (isKept && spec.CopyOf is null && !_catalog[instance].Activity.IsHeld)
@@ -68,10 +68,10 @@ internal sealed class LapsePlanner
             Timed = ownGrace is not null,
         };
         var isAwaited = !isGuarded && _grace > TimeSpan.Zero && _awaitedGroups.Contains(head);
-        if (isAwaited && !policy.Timed) return new LapsePlan(policy, LapseTerms.Create(LapseKind.Awaited, _grace));
+        if (isAwaited && !policy.Timed) return new LeaseExpiryPlan(policy, LeaseExpiryTerms.Create(LeaseExpiryKind.Awaited, _grace));
 
         // The whole group waits. An address that moved ahead would take its service along, even from a node that is back in time.
-        return new LapsePlan(policy, policy.RequiredTerms.Union(_timedGroups.GetValueOrDefault(head)));
+        return new LeaseExpiryPlan(policy, policy.RequiredTerms.Union(_timedGroups.GetValueOrDefault(head)));
     }
 
     /// <summary>Returns the instance's own grace, unless a hold or an exclusive member of its group keeps it running anyway.</summary>

@@ -1,4 +1,4 @@
-using Membership.Failover.Replicas;
+using Membership.Failover.Copies;
 using Membership.Links;
 
 namespace Membership.Failover.Lifecycle;
@@ -8,7 +8,7 @@ namespace Membership.Failover.Lifecycle;
 /// </summary>
 internal static class RoleTransitions
 {
-    public static void OnNotified(ReplicaTable table, NodeId sender, Operation.Notified notified)
+    public static void OnNotified(CopyTable table, NodeId sender, Operation.Notified notified)
     {
         if (table.Transitions.GetValueOrDefault(notified.Name) is { } transition
             && (transition.Number, transition.Phase) == (notified.Transition, notified.Phase))
@@ -22,7 +22,7 @@ internal static class RoleTransitions
     public static void Advance(
         InstanceCatalog catalog, InstanceEntry role, List<RoleStep> plan, Predicate<RoleStep> isPossible, Action<RoleStep> act)
     {
-        var table = catalog.Replicas;
+        var table = catalog.CopyTable;
         List<InstanceEntry> copies = [.. role.Instance.RequiredClones.Where(clone => clone.Name == role.Name)
             .SelectMany(static clone => clone.Copies)
             .Select(copy => catalog[copy])];

@@ -13,7 +13,7 @@ internal static class RollingRestart
     {
         if (entry.Activity.ActiveGrant is not { Phase: GrantPhase.Running, Node: var node }) return null;
         if (FindSet(catalog, entry) is not var (role, set)) return null;
-        var copies = ReplicaSets.ListCopies(catalog, role).ToList();
+        var copies = CopySets.ListCopies(catalog, role).ToList();
         if (copies.Find(copy => copy.Spec.Only[0] == node) is not { } own || !IsDue(own)) return null;
         var others = copies.FindAll(copy => copy != own);
 
@@ -29,34 +29,34 @@ internal static class RollingRestart
         || set.Copies.Any(copy => copy.Node != set.Primary?.Node && copy is { IsReachable: true, IsStarted: true, IsStopping: false }
             && (copy.Report is not { } report || (report.State != CopyState.Failed && !set.IsDiverged(report))));
 
-    private static NodeId? FindAwaitedByPrimary(ReplicaSet set, List<InstanceEntry> secondaries)
+    private static NodeId? FindAwaitedByPrimary(CopySet set, List<InstanceEntry> secondaries)
     {
         var awaited = secondaries.Find(copy => IsDue(copy) || IsOnItsWay(set, copy))
             ?? (secondaries.Exists(copy => HasSettled(set, copy)) ? null : secondaries.FirstOrDefault());
         return awaited?.Spec.Only[0];
     }
 
-    private static NodeId? FindAwaitedBySecondary(ReplicaSet set, List<InstanceEntry> others, NodeId node) =>
+    private static NodeId? FindAwaitedBySecondary(CopySet set, List<InstanceEntry> others, NodeId node) =>
         others.Find(copy => copy.Spec.Only[0] != set.Primary?.Node && (IsDue(copy) ? copy.Spec.Only[0] < node : IsOnItsWay(set, copy)))
             ?.Spec.Only[0];
 
     /// <summary>Returns true for a secondary that should run and has not settled. One that has failed may have bad settings.</summary>
-    private static bool IsOnItsWay(ReplicaSet set, InstanceEntry copy) =>
+    private static bool IsOnItsWay(CopySet set, InstanceEntry copy) =>
         (copy.Wish.Target is not null || copy.Wish.HasFailed) && !HasSettled(set, copy);
 
     /// <summary>
     /// A cold copy could not take over at once. One with a new port or replication user cannot connect until the primary has restarted.
     /// </summary>
-    private static bool HasSettled(ReplicaSet set, InstanceEntry entry) =>
+    private static bool HasSettled(CopySet set, InstanceEntry entry) =>
         set.FindCopy(entry.Spec.Only[0]) is { IsStopping: false, Report: { IsUsable: true } report } copy
         && ((set.IsReplicating(copy) && !report.IsCold) || report.Conditions.HasFlag(CopyConditions.CannotConnect));
 
     public static bool IsDue(InstanceEntry entry) =>
         entry.Activity is { IsHeld: false, ActiveGrant: { IsStopping: false } grant } && entry.IsRestartDue(grant);
 
-    private static (InstanceEntry Role, ReplicaSet Set)? FindSet(InstanceCatalog catalog, InstanceEntry entry) =>
+    private static (InstanceEntry Role, CopySet Set)? FindSet(InstanceCatalog catalog, InstanceEntry entry) =>
         entry.Spec.Capabilities.KeepsInSyncSet && catalog.Find(entry.Spec.ConfiguredName) is { } role
-        && ReplicaSets.Describe(catalog, role) is { Record.InSync.Count: > 0, OpenPrimary: not null } set
+        && CopySets.Describe(catalog, role) is { Record.InSync.Count: > 0, OpenPrimary: not null } set
             ? (role, set)
             : null;
 }

@@ -53,7 +53,7 @@ internal sealed class Transitions
     public static long Advance(InstanceCatalog catalog, Candidate[] members)
     {
         catalog.DropInactiveRemovedInstances();
-        ReplicaSets.DropStaleRequests(catalog);
+        CopySets.DropStaleRequests(catalog);
         ChooseSurvivors(catalog);
         ClaimEvidence.DropEndedDefinitions(catalog.Activity);
         StopSuperseded(catalog);
@@ -199,7 +199,7 @@ internal sealed class Transitions
             _catalog, role, [.. due.Keys.OrderBy(step => (IsRecovery(step), step.Action, step.Node))],
             step => (step.Action >= RoleAction.Start) == (due[step].Holder is null) && CanStep(due[step]), step => TakeStep(due[step]));
 
-        bool IsRecovery(RoleStep step) => step.Action == RoleAction.Start && ReplicaSets.MayHaveLostData(_catalog, due[step]);
+        bool IsRecovery(RoleStep step) => step.Action == RoleAction.Start && CopySets.MayHaveLostData(_catalog, due[step]);
     }
 
     private void Start(InstanceEntry entry, NodeId target)

@@ -5,7 +5,7 @@ namespace Membership.Failover.Local;
 
 /// <summary>Has the keeper probe for resources that run on this host without a grant, and reports what the table does not know.</summary>
 /// <remarks>One probe is in flight at a time. <see cref="ProbeCandidate"/> decides when each resource is due.</remarks>
-internal sealed class ActivityProber(ReplicaContext context, KeeperTracker keeper)
+internal sealed class ActivityProber(LocalContext context, KeeperTracker keeper)
 {
     private static readonly TimeSpan ProbeTimeout = TimeSpan.FromMinutes(2);
 

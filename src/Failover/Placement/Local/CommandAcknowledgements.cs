@@ -6,7 +6,7 @@ namespace Membership.Failover.Local;
 /// <remarks>
 /// A command must be on this node's disk and on so many others that the remaining nodes are not quorate after a restart.
 /// </remarks>
-internal sealed class CommandAcknowledgements(ReplicaContext context)
+internal sealed class CommandAcknowledgements(LocalContext context)
 {
     private readonly HashSet<ulong> _awaited = [];
     private readonly Queue<(ulong Number, LogPosition Position)> _storedLocally = new();

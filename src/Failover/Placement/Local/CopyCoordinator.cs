@@ -4,7 +4,7 @@ using Membership.Quorum;
 namespace Membership.Failover.Local;
 
 /// <summary>Connects the local copies of all resources with roles to the table.</summary>
-internal sealed class CopyCoordinator(ReplicaContext context, KeeperTracker keeper)
+internal sealed class CopyCoordinator(LocalContext context, KeeperTracker keeper)
 {
     private readonly ListReporter<CopyReport> _reports = new(context, static reports => new Operation.CopiesReported(reports));
     private readonly ListReporter<ReplayPosition> _positions = new(context, static positions => new Operation.ReplayReported(positions));
@@ -66,7 +66,7 @@ internal sealed class CopyCoordinator(ReplicaContext context, KeeperTracker keep
             case Operation.RecordProposed proposal when sender == context.Self: GetRecord(proposal.Name).Writer.OnApplied(proposal); break;
             case Operation.Promote promote when promote.Node == context.Self: _ = GetRecord(promote.Name); break;
             case Operation.Rebuild rebuild when rebuild.Node == context.Self && _copies.TryGetValue(rebuild.Name, out var copy):
-                copy.IsRebuildDue = context.Table.FindReplicaSet(rebuild.Name) is { } set
+                copy.IsRebuildDue = context.Table.FindCopySet(rebuild.Name) is { } set
                     && BranchRule.CheckRebuild(set, rebuild.Node) is null;
                 break;
             default: break;
@@ -89,7 +89,7 @@ internal sealed class CopyCoordinator(ReplicaContext context, KeeperTracker keep
         if (!keeper.AcceptsCommands || !keeper.IsKnown) return;
         foreach (var (name, (_, attributes)) in _records)
         {
-            if (context.Table.FindReplicaSet(name) is not { } set) continue;
+            if (context.Table.FindCopySet(name) is not { } set) continue;
             if (!set.Spec.Capabilities.KeepsInSyncSet) attributes.Advance(set, effects);
             if (_copies.TryGetValue(name, out var copy) && set.FindCopy(context.Self) is { IsStopping: false, Report: { } report }
                 && report.StartNumber == copy.Channel.Status.Report.StartNumber)

@@ -4,7 +4,7 @@ namespace Membership.Failover.Local;
 /// Keeps the record of an OCF agent with roles, which holds its durable attributes. Reads and writes are answered only from a record that
 /// is current and durable, because agents act on the answers.
 /// </summary>
-internal sealed class DurableAttributes(ReplicaContext context, RecordWriter writer)
+internal sealed class DurableAttributes(LocalContext context, RecordWriter writer)
 {
     /// <summary>The most attributes in one record. A write beyond it is refused.</summary>
     public const int CountMax = 64;
@@ -22,7 +22,7 @@ internal sealed class DurableAttributes(ReplicaContext context, RecordWriter wri
 
     public void Clear() => _waiting.Clear();
 
-    public void Advance(ReplicaSet set, IFailoverEffects effects)
+    public void Advance(CopySet set, IFailoverEffects effects)
     {
         if (writer.IsProposing) return;
         var copyNodes = set.Copies.Select(static copy => copy.Node).ToList();

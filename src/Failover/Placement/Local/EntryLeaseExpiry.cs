@@ -4,7 +4,7 @@ using Membership.Replication;
 namespace Membership.Failover.Local;
 
 /// <summary>What the keeper and the table know about one start's behaviour without a lease, and whether it is suspended.</summary>
-internal sealed class EntryLapse
+internal sealed class EntryLeaseExpiry
 {
     /// <summary>The policy that the keeper was last sent. The next is sent only when the keeper has confirmed this one.</summary>
     public LeaseExpiryPolicy Sent { get; set; } = LeaseExpiryPolicy.Stop;
@@ -12,7 +12,7 @@ internal sealed class EntryLapse
     public LeaseExpiryPolicy Confirmed { get; set; } = LeaseExpiryPolicy.Stop;
 
     /// <summary>The terms that cover whichever policy the keeper has.</summary>
-    public LapseTerms TermsInKeeper => Sent.RequiredTerms.Union(Confirmed.RequiredTerms);
+    public LeaseExpiryTerms TermsInKeeper => Sent.RequiredTerms.Union(Confirmed.RequiredTerms);
 
     /// <summary>The position at which this node set the grant's terms in this view; null if it has not.</summary>
     public LogPosition? TermsSetAt { get; set; }

@@ -10,7 +10,7 @@ namespace Membership.Failover.Local;
 /// The devices are queried first, because the answer "off" ends the wait by itself. A node that is on is powered off only if the table
 /// needs that and <see cref="FencingPermissions"/> allows it.
 /// </remarks>
-internal sealed class FencingCoordinator(ReplicaContext context, KeeperTracker keeper, FencingReporter reporter)
+internal sealed class FencingCoordinator(LocalContext context, KeeperTracker keeper, FencingReporter reporter)
 {
     /// <summary>Members act one after another, each this long after the previous one.</summary>
     private static readonly TimeSpan MemberStagger = TimeSpan.FromSeconds(5);

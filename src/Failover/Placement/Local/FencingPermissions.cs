@@ -9,7 +9,7 @@ namespace Membership.Failover.Local;
 /// A node that started behind a partition does not fence. Otherwise each fenced node would boot and fence the healthy owner, forever. The
 /// nodes of a pair in two-node mode take turns (<see cref="FencingTurn"/>).
 /// </remarks>
-internal sealed class FencingPermissions(ReplicaContext context)
+internal sealed class FencingPermissions(LocalContext context)
 {
     /// <summary>A majority may fence a node that it has never met after this time, which lets a booting node join first.</summary>
     private static readonly TimeSpan StartupGrace = TimeSpan.FromMinutes(2);

@@ -1,7 +1,7 @@
 namespace Membership.Failover.Local;
 
 /// <summary>Tells the members about this node's fence devices, its watchdog and its waiting locks.</summary>
-internal sealed class FencingReporter(ReplicaContext context, KeeperTracker keeper)
+internal sealed class FencingReporter(LocalContext context, KeeperTracker keeper)
 {
     private bool _owesCapabilities;
     private bool _owesStatus;           // the watchdog and the waiting locks

@@ -3,7 +3,7 @@ using Membership.Links;
 namespace Membership.Failover.Local;
 
 /// <summary>Ends the grace of the nodes that have awaited grants. A view change does not restart it.</summary>
-internal sealed class GraceTimers(ReplicaContext context)
+internal sealed class GraceTimers(LocalContext context)
 {
     private readonly SortedDictionary<NodeId, Instant> _ends = [];
     private readonly HashSet<NodeId> _submitted = [];   // in this view

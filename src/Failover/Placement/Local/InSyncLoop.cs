@@ -13,7 +13,7 @@ internal sealed class InSyncLoop(NodeId self, RecordWriter writer, CopyChannel c
     private CopyId Own => new(self, Status.Report.Identity);
 
     /// <summary>Takes the next step for the primary role, which this node has.</summary>
-    public void Advance(ReplicaSet set, PrimaryGrant role, IFailoverEffects effects)
+    public void Advance(CopySet set, PrimaryGrant role, IFailoverEffects effects)
     {
         if (!channel.IsIdle || writer.IsProposing) return;
         if (role.IsStopping || Status.RoleStart != role.StartNumber || set.Request is not null) return;
@@ -38,13 +38,13 @@ internal sealed class InSyncLoop(NodeId self, RecordWriter writer, CopyChannel c
     }
 
     /// <summary>The role may have been granted on a report from before a crash, so the keeper's latest one is checked again.</summary>
-    private void Promote(ReplicaSet set, PrimaryGrant role, InSyncRecord record, IFailoverEffects effects)
+    private void Promote(CopySet set, PrimaryGrant role, InSyncRecord record, IFailoverEffects effects)
     {
         if (set.ChecksPromotions && set.CheckLog(self, Status.Report, record) is not null) return;
         channel.Send(new CopyOrder.Promote(role.StartNumber, Own.Identity), effects);
     }
 
-    private void ActOnDurableRecord(ReplicaSet set, InSyncRecord record, IFailoverEffects effects)
+    private void ActOnDurableRecord(CopySet set, InSyncRecord record, IFailoverEffects effects)
     {
         var joining = FindJoiningCopy(set, record);
         if (joining is { } copy && record.Authors.Contains(copy.Node))
@@ -64,7 +64,7 @@ internal sealed class InSyncLoop(NodeId self, RecordWriter writer, CopyChannel c
     /// <summary>
     /// Adds a copy: first to the wait set, and to the record only when it has all writes that were acknowledged without it.
     /// </summary>
-    private void Admit(ReplicaSet set, InSyncRecord record, CopyId copy, IFailoverEffects effects)
+    private void Admit(CopySet set, InSyncRecord record, CopyId copy, IFailoverEffects effects)
     {
         if (!EnsureWaitSet(set, record, [.. record.InSync, copy], effects)) return;
         if (Status.Verified != copy)
@@ -78,7 +78,7 @@ internal sealed class InSyncLoop(NodeId self, RecordWriter writer, CopyChannel c
     }
 
     /// <summary>Returns true if the primary waits for exactly these copies. Otherwise orders that.</summary>
-    private bool EnsureWaitSet(ReplicaSet set, InSyncRecord record, IReadOnlyList<CopyId> copies, IFailoverEffects effects)
+    private bool EnsureWaitSet(CopySet set, InSyncRecord record, IReadOnlyList<CopyId> copies, IFailoverEffects effects)
     {
         CopyId[] others = [.. copies.Where(copy => copy.Node != self).OrderBy(static copy => (copy.Node, copy.Identity))];
         var wanted = new CopyOrder.WaitFor(record.RoleStart, others, MayAcknowledgeAlone: set.Replication.MinInSync == 1);
@@ -90,13 +90,13 @@ internal sealed class InSyncLoop(NodeId self, RecordWriter writer, CopyChannel c
     /// <summary>
     /// If too few copies replicate, only the unproved are dropped: commits wait either way, and the others can still be promoted.
     /// </summary>
-    private List<CopyId> SelectCopiesToKeep(ReplicaSet set, InSyncRecord record)
+    private List<CopyId> SelectCopiesToKeep(CopySet set, InSyncRecord record)
     {
         List<CopyId> kept = [.. record.InSync.Where(copy => copy.Node == self || FindConnection(set, copy) is not null)];
         return kept.Count >= set.Replication.MinInSync ? kept : [.. record.InSync.Except(Status.Unproved)];
     }
 
-    private CopyId? FindJoiningCopy(ReplicaSet set, InSyncRecord record)
+    private CopyId? FindJoiningCopy(CopySet set, InSyncRecord record)
     {
         foreach (var each in set.Copies)
         {
@@ -109,7 +109,7 @@ internal sealed class InSyncLoop(NodeId self, RecordWriter writer, CopyChannel c
     }
 
     /// <summary>Returns the connection of a secondary that may be in the in-sync set, or null.</summary>
-    private ConnectedCopy? FindConnection(ReplicaSet set, CopyId copy)
+    private ConnectedCopy? FindConnection(CopySet set, CopyId copy)
     {
         if (Status.Unproved.Contains(copy)) return null;
         if (set.FindCopy(copy.Node) is not { IsReachable: true, IsStopping: false } configured) return null;

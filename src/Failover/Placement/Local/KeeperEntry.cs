@@ -45,5 +45,5 @@ internal sealed class KeeperEntry(ulong startNumber, bool? isExclusive)
     public void ConfirmRunning() => (Runs, _confirmedExclusivity) = (true, RequestedExclusivity);
 
     /// <summary>How the resource rides through an expiry of the lease.</summary>
-    public EntryLapse Lapse { get; init; } = new();
+    public EntryLeaseExpiry LeaseExpiry { get; init; } = new();
 }

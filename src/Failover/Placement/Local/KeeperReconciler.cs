@@ -1,7 +1,7 @@
 namespace Membership.Failover.Local;
 
 /// <summary>Compares this node's grants with what its keeper holds, and sends the keeper the commands that close the gap.</summary>
-internal sealed class KeeperReconciler(ReplicaContext context, KeeperTracker keeper, FencingReporter fencing, StartCheck startCheck)
+internal sealed class KeeperReconciler(LocalContext context, KeeperTracker keeper, FencingReporter fencing, StartCheck startCheck)
 {
     private readonly HashSet<ulong> _refusedStartNumbers = [];
     private readonly SortedSet<string> _unmanagedToStop = new(StringComparer.Ordinal);
@@ -108,19 +108,20 @@ internal sealed class KeeperReconciler(ReplicaContext context, KeeperTracker kee
 
         var spec = instance.Spec;
         bool? isExclusive = spec.Capabilities.RunsInClient ? null : spec.Exclusive;
-        var lapse = new EntryLapse();
+        var expiry = new EntryLeaseExpiry();
         if (grant.ContinuedNumber > 0
             && keeper.Entries.Values.FirstOrDefault(each => each.StartNumber == grant.ContinuedNumber) is { } former)
         {
             // The service keeps its policy, and the keeper would confirm one that is on its way under the former name.
-            if (former.Lapse.Sent != former.Lapse.Confirmed) return;
-            lapse = new EntryLapse { Sent = former.Lapse.Sent, Confirmed = former.Lapse.Sent, UnprovenAt = former.Lapse.UnprovenAt };
+            if (former.LeaseExpiry.Sent != former.LeaseExpiry.Confirmed) return;
+            var (sent, unprovenAt) = (former.LeaseExpiry.Sent, former.LeaseExpiry.UnprovenAt);
+            expiry = new EntryLeaseExpiry { Sent = sent, Confirmed = sent, UnprovenAt = unprovenAt };
         }
 
         keeper.Add(instance.Name, new KeeperEntry(grant.StartNumber, isExclusive)
         {
             IsStopping = IsStopping(grant),
-            Lapse = lapse,
+            LeaseExpiry = expiry,
             Checks = grant.ContinuedNumber > 0 ? null : (spec.Settings, spec.StopTimeout),
         });
         if (IsStopping(grant)) effects.Keeper.Send(CreateStop(instance.Name, grant.StartNumber, spec));

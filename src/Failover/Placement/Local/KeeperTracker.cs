@@ -3,7 +3,7 @@ using Membership.Links;
 namespace Membership.Failover.Local;
 
 /// <summary>Tracks the local keeper's state and the resources that it holds, and passes its reports on to the table.</summary>
-internal sealed class KeeperTracker(ReplicaContext context, KeeperState initialState)
+internal sealed class KeeperTracker(LocalContext context, KeeperState initialState)
 {
     private readonly SortedDictionary<string, KeeperEntry> _entries = new(StringComparer.Ordinal);
 
@@ -57,7 +57,7 @@ internal sealed class KeeperTracker(ReplicaContext context, KeeperState initialS
         .. _entries.Select(pair => new HeldResource(context.Self, pair.Key, pair.Value.StartNumber, pair.Value.Runs)
         {
             IsExclusive = pair.Value.GetConfirmedExclusivity(context.FindInstance(pair.Key)?.Spec),
-            Terms = pair.Value.Lapse.TermsInKeeper,
+            Terms = pair.Value.LeaseExpiry.TermsInKeeper,
         }),
     ];
 
@@ -81,14 +81,14 @@ internal sealed class KeeperTracker(ReplicaContext context, KeeperState initialS
         {
             // Nothing is known of the views in which an earlier daemon run had the resource.
             var known = Find(resource.Name, resource.StartNumber);
-            var lapse = new EntryLapse
+            var expiry = new EntryLeaseExpiry
             {
                 Sent = resource.Policy,
                 Confirmed = resource.Policy,
-                UnprovenAt = known is null ? Instant.Never : known.Lapse.UnprovenAt,
+                UnprovenAt = known is null ? Instant.Never : known.LeaseExpiry.UnprovenAt,
             };
             var entry = new KeeperEntry(resource.StartNumber, resource.IsExclusive)
-            { Runs = resource.Runs, IsOnHold = resource.IsOnHold, Lapse = lapse };
+            { Runs = resource.Runs, IsOnHold = resource.IsOnHold, LeaseExpiry = expiry };
             Add(resource.Name, entry);
 
             // The keeper reports a trouble again after its inventory if the trouble persists.

@@ -8,7 +8,7 @@ namespace Membership.Failover.Local;
 /// The keeper gets a policy that needs stronger terms only once those are on enough disks. The terms are weakened only once the keeper has
 /// confirmed a policy that needs no more.
 /// </remarks>
-internal sealed class LapsePolicyCoordinator(ReplicaContext context, KeeperTracker keeper)
+internal sealed class LeaseExpiryCoordinator(LocalContext context, KeeperTracker keeper)
 {
     private bool _isChangeInFlight;
 
@@ -22,19 +22,19 @@ internal sealed class LapsePolicyCoordinator(ReplicaContext context, KeeperTrack
     public void OnView()
     {
         _isChangeInFlight = false;
-        foreach (var entry in keeper.Entries.Values) entry.Lapse.TermsSetAt = null;
+        foreach (var entry in keeper.Entries.Values) entry.LeaseExpiry.TermsSetAt = null;
     }
 
     public void OnOwnChangeApplied(Operation.TermsChanged changed)
     {
         if (changed.Changes.Count == 0) return;
         _isChangeInFlight = false;
-        foreach (var (name, startNumber, _) in changed.Changes) keeper.Find(name, startNumber)?.Lapse.TermsSetAt = context.Position;
+        foreach (var (name, startNumber, _) in changed.Changes) keeper.Find(name, startNumber)?.LeaseExpiry.TermsSetAt = context.Position;
     }
 
     public void OnPolicyConfirmed(string name, ulong startNumber, LeaseExpiryPolicy policy)
     {
-        keeper.Find(name, startNumber)?.Lapse.Confirmed = policy;
+        keeper.Find(name, startNumber)?.LeaseExpiry.Confirmed = policy;
         context.HasChanged = true;
     }
 
@@ -47,21 +47,23 @@ internal sealed class LapsePolicyCoordinator(ReplicaContext context, KeeperTrack
         var ownGraces = context.OwnResources
             .Where(spec => spec.Grace is not null && AreTimedPoliciesSupported && context.ProtocolVersion >= ProtocolFeatures.ResourceGrace)
             .ToDictionary(static spec => spec.Name, static spec => spec.Grace.GetValueOrDefault());
-        var planner = new LapsePlanner(catalog, context.Table.State.GetCandidates(), context.Self, context.Grace, neverFrozen, ownGraces);
+        var planner = new LeaseExpiryPlanner(
+            catalog, context.Table.State.GetCandidates(), context.Self, context.Grace, neverFrozen, ownGraces);
         List<GrantTerms> changes = [];
         for (var index = 0; index < instances.Count; index++)
         {
             var instance = instances[index];
-            if (instance.Grant is not { } grant || keeper.Find(instance.Name, grant.StartNumber) is not { Lapse: var lapse }) continue;
+            if (instance.Grant is not { } grant || keeper.Find(instance.Name, grant.StartNumber) is not { LeaseExpiry: var expiry })
+                continue;
             var plan = planner.Plan(catalog.Entries[index].Instance);
-            if (plan.Policy != lapse.Sent && lapse.Sent == lapse.Confirmed && MaySend(instance, grant, lapse, plan.Policy))
+            if (plan.Policy != expiry.Sent && expiry.Sent == expiry.Confirmed && MaySend(instance, grant, expiry, plan.Policy))
             {
-                lapse.Sent = plan.Policy;
+                expiry.Sent = plan.Policy;
                 effects.Keeper.Send(new KeeperCommand.SetExpiryPolicy(instance.Name, grant.StartNumber, plan.Policy));
             }
 
-            var terms = plan.Terms.Union(lapse.TermsInKeeper);
-            var awaitsDisks = lapse.TermsSetAt is null && !lapse.TermsInKeeper.Covers(plan.Policy.RequiredTerms);
+            var terms = plan.Terms.Union(expiry.TermsInKeeper);
+            var awaitsDisks = expiry.TermsSetAt is null && !expiry.TermsInKeeper.Covers(plan.Policy.RequiredTerms);
             if (terms != grant.Terms || awaitsDisks) changes.Add(new GrantTerms(instance.Name, grant.StartNumber, terms));
         }
 
@@ -71,8 +73,8 @@ internal sealed class LapsePolicyCoordinator(ReplicaContext context, KeeperTrack
     }
 
     /// <summary>A change in flight may weaken the terms that the table has now.</summary>
-    private bool MaySend(in InstanceView instance, LocalGrant grant, EntryLapse lapse, LeaseExpiryPolicy policy) =>
-        lapse.TermsInKeeper.Covers(policy.RequiredTerms)
-        || (!_isChangeInFlight && grant.Terms.Covers(policy.RequiredTerms) && lapse.TermsSetAt is { } position
+    private bool MaySend(in InstanceView instance, LocalGrant grant, EntryLeaseExpiry expiry, LeaseExpiryPolicy policy) =>
+        expiry.TermsInKeeper.Covers(policy.RequiredTerms)
+        || (!_isChangeInFlight && grant.Terms.Covers(policy.RequiredTerms) && expiry.TermsSetAt is { } position
             && context.Table.AreTermsDurable(context.Self, instance.Spec, position));
 }

@@ -4,16 +4,16 @@ namespace Membership.Failover.Local;
 
 /// <summary>
 /// Marks this node as unhealthy while it keeps losing its lease, so that its resources move to a node that does not. Without that, riding
-/// through each lapse would leave them suspended most of the time.
+/// through each lease expiry would leave them suspended most of the time.
 /// </summary>
-internal sealed class LeaseReliability(ReplicaContext context)
+internal sealed class LeaseReliability(LocalContext context)
 {
     private static readonly TimeSpan Window = TimeSpan.FromSeconds(30);
 
-    /// <summary>The time without a lapse after which the node is healthy again.</summary>
+    /// <summary>The time without a lease expiry after which the node is healthy again.</summary>
     private static readonly TimeSpan RecoveryTime = TimeSpan.FromMinutes(1);
 
-    private readonly Queue<(Instant From, Instant To)> _lapses = new();   // those that ended within the window
+    private readonly Queue<(Instant From, Instant To)> _expiries = new();   // those that ended within the window
     private Instant? _leaseEnd;
     private bool? _hasMissedView;   // null if no primary view has begun since the last renewal
 
@@ -40,12 +40,12 @@ internal sealed class LeaseReliability(ReplicaContext context)
         (var wasShared, _hasMissedView) = (_hasMissedView is false, null);
         if (wasShared) return;
 
-        // After a longer lapse the resources have failed over anyway.
+        // After a longer time without a lease, the resources have failed over anyway.
         if (now < expiredAt || now - expiredAt >= context.Grace) return;
-        _lapses.Enqueue((expiredAt, now));
-        while (now - _lapses.Peek().To >= Window) _lapses.Dequeue();
-        var missing = _lapses.Sum(lapse => Math.Min((lapse.To - lapse.From).Ticks, (Window - (now - lapse.To)).Ticks));
-        if (!IsUnreliable && (_lapses.Count < 2 || missing * 2 < Window.Ticks)) return;
+        _expiries.Enqueue((expiredAt, now));
+        while (now - _expiries.Peek().To >= Window) _expiries.Dequeue();
+        var missing = _expiries.Sum(expiry => Math.Min((expiry.To - expiry.From).Ticks, (Window - (now - expiry.To)).Ticks));
+        if (!IsUnreliable && (_expiries.Count < 2 || missing * 2 < Window.Ticks)) return;
         (NextDeadline, context.HasChanged) = (now + RecoveryTime, true);
     }
 

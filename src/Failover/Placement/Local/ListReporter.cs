@@ -3,7 +3,7 @@ namespace Membership.Failover.Local;
 /// <summary>Keeps the table informed of one list of this node's keeper, such as the resources that it could not start.</summary>
 /// <remarks>One report is in flight at a time, so that a flapping link or a busy agent cannot fill the queue of operations.</remarks>
 /// <param name="createReport">Creates the operation that carries the whole list.</param>
-internal sealed class ListReporter<T>(ReplicaContext context, Func<IReadOnlyList<T>, Operation> createReport)
+internal sealed class ListReporter<T>(LocalContext context, Func<IReadOnlyList<T>, Operation> createReport)
 {
     private IReadOnlyList<T> _inTable = [];
     private bool _isReportInFlight;

@@ -7,7 +7,7 @@ using Membership.Totem;
 namespace Membership.Failover.Local;
 
 /// <summary>This node's copy of the resource table and its place in the view, which all parts of <see cref="FailoverNode"/> read.</summary>
-internal sealed class ReplicaContext(NodeId self)
+internal sealed class LocalContext(NodeId self)
 {
     public NodeId Self => self;
 

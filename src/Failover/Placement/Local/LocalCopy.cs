@@ -27,7 +27,7 @@ internal sealed class LocalCopy
     /// <summary>The adopted table may lack the report that a notification has ended.</summary>
     public void OnView() => _lastNotified = default;
 
-    public void Advance(ReplicaSet set, IFailoverEffects effects)
+    public void Advance(CopySet set, IFailoverEffects effects)
     {
         if (!set.Spec.Capabilities.KeepsInSyncSet) Notify(set, effects);
         else if (set.Request is { } request) Claim(set, request, effects);
@@ -35,7 +35,7 @@ internal sealed class LocalCopy
         else if (set is { OpenPrimary: { } primary, Record: { } record } && Status.RoleStart == 0) Follow(set, primary, record, effects);
     }
 
-    private void Claim(ReplicaSet set, BranchRequest request, IFailoverEffects effects)
+    private void Claim(CopySet set, BranchRequest request, IFailoverEffects effects)
     {
         if (!request.Claimants.Contains(_self) || set.Primary is not null || request.Branch == _failedBranch) return;
         var order = new CopyOrder.Claim(request.Branch);
@@ -53,7 +53,7 @@ internal sealed class LocalCopy
         }
     }
 
-    private void Follow(ReplicaSet set, PrimaryGrant primary, InSyncRecord record, IFailoverEffects effects)
+    private void Follow(CopySet set, PrimaryGrant primary, InSyncRecord record, IFailoverEffects effects)
     {
         var isInSync = record.InSync.Contains(new CopyId(_self, Status.Report.Identity));
         var permission = isInSync ? FollowPermission.Resume : IsRebuildDue ? FollowPermission.Rebuild : FollowPermission.Rewrite;
@@ -76,7 +76,7 @@ internal sealed class LocalCopy
         Channel.Send(new CopyOrder.Follow(primary.Node, primary.StartNumber, record.Branch, permission), effects);
     }
 
-    private void Notify(ReplicaSet set, IFailoverEffects effects)
+    private void Notify(CopySet set, IFailoverEffects effects)
     {
         if (set.Transition is not { } transition || !transition.Awaited.Contains(_self) || !Channel.IsIdle) return;
         var key = (transition.Number, transition.Phase);

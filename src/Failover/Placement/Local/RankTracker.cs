@@ -2,7 +2,7 @@ namespace Membership.Failover.Local;
 
 /// <summary>Keeps this node's rank current.</summary>
 /// <remarks>The table forgets the faults of an absent node, which would then look better off although it has the same ones.</remarks>
-internal sealed class RankTracker(ReplicaContext context, KeeperTracker keeper)
+internal sealed class RankTracker(LocalContext context, KeeperTracker keeper)
 {
     private List<NotReadyResource> _sharedFaults = [];   // as of the last view with all nodes
 

@@ -4,7 +4,7 @@ using Membership.Replication;
 namespace Membership.Failover.Local;
 
 /// <summary>Proposes the records of one resource, one at a time, and knows whether the table's record is this node's last one.</summary>
-internal sealed class RecordWriter(ReplicaContext context, string name)
+internal sealed class RecordWriter(LocalContext context, string name)
 {
     private ulong _lastNumber;
     private LogPosition? _ownVersion;
@@ -45,7 +45,7 @@ internal sealed class RecordWriter(ReplicaContext context, string name)
     {
         if (proposal.Number != _lastNumber) return;
         IsProposing = false;
-        if (context.Table.FindReplicaSet(name)?.Record?.Version == context.Position) _ownVersion = context.Position;
+        if (context.Table.FindCopySet(name)?.Record?.Version == context.Position) _ownVersion = context.Position;
     }
 
     /// <summary>The adopted table may already include the proposal, which is then never applied here.</summary>

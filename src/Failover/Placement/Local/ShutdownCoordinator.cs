@@ -5,7 +5,7 @@ using Membership.Replication;
 namespace Membership.Failover.Local;
 
 /// <summary>Handles the end of this daemon: releasing its resources, keeping them across a restart, and the clean departure.</summary>
-internal sealed class ShutdownCoordinator(ReplicaContext context, KeeperTracker keeper, ActivityProber prober)
+internal sealed class ShutdownCoordinator(LocalContext context, KeeperTracker keeper, ActivityProber prober)
 {
     private static readonly TimeSpan FinalProbeTimeout = TimeSpan.FromSeconds(2);
 
@@ -60,7 +60,7 @@ internal sealed class ShutdownCoordinator(ReplicaContext context, KeeperTracker 
         HashSet<string> kept = [];
         foreach (var (name, entry) in keeper.Entries)
         {
-            if (ContinuesAfterCrash(name) || entry.IsOnHold || entry.Lapse.Sent.Action == LeaseExpiryAction.Silence) Keep(name);
+            if (ContinuesAfterCrash(name) || entry.IsOnHold || entry.LeaseExpiry.Sent.Action == LeaseExpiryAction.Silence) Keep(name);
         }
 
         return kept;
@@ -68,12 +68,12 @@ internal sealed class ShutdownCoordinator(ReplicaContext context, KeeperTracker 
         void Keep(string name)
         {
             if (!kept.Add(name) || !keeper.Entries.TryGetValue(name, out var entry)) return;
-            foreach (var support in entry.Lapse.Sent.StandsOn) Keep(support);
+            foreach (var support in entry.LeaseExpiry.Sent.StandsOn) Keep(support);
         }
     }
 
     /// <summary>The next daemon thaws a frozen process only if no other node can run it (invariant I80).</summary>
-    private bool ContinuesAfterCrash(string name) => keeper.Entries[name].Lapse.Sent.Action switch
+    private bool ContinuesAfterCrash(string name) => keeper.Entries[name].LeaseExpiry.Sent.Action switch
     {
         LeaseExpiryAction.Run => true,
         LeaseExpiryAction.Freeze => context.FindInstance(name) is { Spec.Only.Count: 1 },

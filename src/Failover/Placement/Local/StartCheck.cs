@@ -14,7 +14,7 @@ internal enum StartVerdict
 
 /// <summary>Checks the order of mounts and services (I89) once more on this host, just before a grant goes to the keeper.</summary>
 /// <remarks>The table's probe results may be minutes old, and it has no health reports at the start of a view.</remarks>
-internal sealed class StartCheck(ReplicaContext context, KeeperTracker keeper, ActivityProber prober, TroubleReporter troubles)
+internal sealed class StartCheck(LocalContext context, KeeperTracker keeper, ActivityProber prober, TroubleReporter troubles)
 {
     /// <summary>For each grant that waits, the number of the last probe that began before its check.</summary>
     private readonly Dictionary<(string Name, ulong StartNumber), ulong> _waiting = [];

@@ -3,7 +3,7 @@ using Membership.Links;
 namespace Membership.Failover.Local;
 
 /// <summary>Turns the condition of this node's state disk into its health attribute.</summary>
-internal sealed class StateDiskHealth(ReplicaContext context)
+internal sealed class StateDiskHealth(LocalContext context)
 {
     public bool IsFull { get; set; }
 

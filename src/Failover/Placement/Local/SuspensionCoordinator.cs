@@ -4,7 +4,7 @@ using Membership.Links;
 namespace Membership.Failover.Local;
 
 /// <summary>Confirms the grant of each instance that the keeper has suspended, or has the instance stopped (invariant I80).</summary>
-internal sealed class SuspensionCoordinator(ReplicaContext context, KeeperTracker keeper)
+internal sealed class SuspensionCoordinator(LocalContext context, KeeperTracker keeper)
 {
     private readonly Dictionary<NodeId, ulong> _lastMembers = [];   // of earlier primary views, with their last incarnations
     private Instant _viewBeganAt = Instant.Never;   // also until the first input in a view
@@ -14,12 +14,12 @@ internal sealed class SuspensionCoordinator(ReplicaContext context, KeeperTracke
     public Instant LeaseEnd { get; private set; }
 
     public Dictionary<string, LeaseExpiryPolicy> ListSuspended() => keeper.Entries
-        .Where(static entry => entry.Value is { IsStopping: false, Lapse.SuspendedAfter: not null })
-        .ToDictionary(static entry => entry.Key, static entry => entry.Value.Lapse.Confirmed);
+        .Where(static entry => entry.Value is { IsStopping: false, LeaseExpiry.SuspendedAfter: not null })
+        .ToDictionary(static entry => entry.Key, static entry => entry.Value.LeaseExpiry.Confirmed);
 
     public void OnSuspended(string name, ulong startNumber, Instant coveredAt)
     {
-        keeper.Find(name, startNumber)?.Lapse.SuspendedAfter = coveredAt;
+        keeper.Find(name, startNumber)?.LeaseExpiry.SuspendedAfter = coveredAt;
         context.HasChanged = true;
     }
 
@@ -36,7 +36,7 @@ internal sealed class SuspensionCoordinator(ReplicaContext context, KeeperTracke
         foreach (var (name, entry) in keeper.Entries)
         {
             if (!isComplete || context.Table.State.Activity.Find(name)?.LastGrantNumber != entry.StartNumber)
-                entry.Lapse.UnprovenAt = Instant.Never;
+                entry.LeaseExpiry.UnprovenAt = Instant.Never;
         }
 
         _viewBeganAt = Instant.Never;
@@ -49,11 +49,11 @@ internal sealed class SuspensionCoordinator(ReplicaContext context, KeeperTracke
         _awaitsLease = false;
         if (!context.CanDecide) return;
         if (_viewBeganAt == Instant.Never) _viewBeganAt = now;
-        foreach (var entry in keeper.Entries.Values.Where(static entry => entry.Lapse.UnprovenAt == Instant.Never))
-            entry.Lapse.UnprovenAt = now;
+        foreach (var entry in keeper.Entries.Values.Where(static entry => entry.LeaseExpiry.UnprovenAt == Instant.Never))
+            entry.LeaseExpiry.UnprovenAt = now;
         foreach (var (name, entry) in keeper.Entries)
         {
-            if (!isKeeperReady || entry.IsStopping || entry.Lapse.SuspendedAfter is null) continue;
+            if (!isKeeperReady || entry.IsStopping || entry.LeaseExpiry.SuspendedAfter is null) continue;
             _awaitsLease |= now >= LeaseEnd;
             if (now < LeaseEnd) Decide(name, effects);
         }
@@ -62,19 +62,20 @@ internal sealed class SuspensionCoordinator(ReplicaContext context, KeeperTracke
     /// <summary>Returns true if the instance stays suspended.</summary>
     private bool Decide(string name, IFailoverEffects effects)
     {
-        if (keeper.Entries.GetValueOrDefault(name) is not { IsStopping: false, Lapse.SuspendedAfter: { } coveredAt } entry) return false;
+        if (keeper.Entries.GetValueOrDefault(name) is not { IsStopping: false, LeaseExpiry.SuspendedAfter: { } coveredAt } entry)
+            return false;
 
         // The reconciler stops whatever has no grant.
         if (context.Table.State.Catalog.Find(name) is not { Activity: var activity, Spec: var spec }) return true;
         if (activity.FindGrant(context.Self) is not { IsStopping: false } grant || grant.Number != entry.StartNumber) return true;
 
         // No other node can have had a grant meanwhile in these cases. The present view may have made one before the keeper answered.
-        var (policy, isLastGrant) = (entry.Lapse.Confirmed, activity.LastGrantNumber == grant.Number);
+        var (policy, isLastGrant) = (entry.LeaseExpiry.Confirmed, activity.LastGrantNumber == grant.Number);
         var isUncontested = policy.Guarded || policy.Timed || spec.CopyOf is not null || (isLastGrant && _viewBeganAt < coveredAt);
 
         // A process must not continue with what it knew before another node ran it. An address knows nothing.
         var mayHaveSuccessor = !isLastGrant
-            || (spec.Only.Count != 1 && entry.Lapse.UnprovenAt >= coveredAt && !IsLastRecordedPrimary(spec, grant.Number));
+            || (spec.Only.Count != 1 && entry.LeaseExpiry.UnprovenAt >= coveredAt && !IsLastRecordedPrimary(spec, grant.Number));
         if (!isUncontested && mayHaveSuccessor && policy.Action != LeaseExpiryAction.Silence)
         {
             entry.IsStopping = true;
@@ -86,7 +87,7 @@ internal sealed class SuspensionCoordinator(ReplicaContext context, KeeperTracke
 
         // The health checks that resume with the instance may need its address.
         if (policy.StandsOn.Any(support => Decide(support, effects))) return true;
-        entry.Lapse.SuspendedAfter = null;
+        entry.LeaseExpiry.SuspendedAfter = null;
         effects.Keeper.Send(new KeeperCommand.Resume(name, grant.Number, KeeperCommand.Resume.Unbound));
         return false;
     }
@@ -94,7 +95,7 @@ internal sealed class SuspensionCoordinator(ReplicaContext context, KeeperTracke
     /// <summary>A primary opens only once its record is durable, so no restart of a daemon can forget an open successor.</summary>
     private bool IsLastRecordedPrimary(ResourceSpec spec, ulong startNumber) =>
         spec is { IsPrimaryRole: true, Capabilities.KeepsInSyncSet: true }
-        && context.Table.FindReplicaSet(spec.Name) is { IsCurrent: true, Record: { } record } && record.RoleStart == startNumber;
+        && context.Table.FindCopySet(spec.Name) is { IsCurrent: true, Record: { } record } && record.RoleStart == startNumber;
 
     /// <summary>
     /// Returns true if each primary view since this node's previous one had a member that is here and has not restarted. A restart loses

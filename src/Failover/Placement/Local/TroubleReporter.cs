@@ -1,7 +1,7 @@
 namespace Membership.Failover.Local;
 
 /// <summary>Reports local resources that are not running normally, and failed ones that could run here again.</summary>
-internal sealed class TroubleReporter(ReplicaContext context)
+internal sealed class TroubleReporter(LocalContext context)
 {
     private readonly SortedDictionary<string, Operation.Troubled> _troubles = new(StringComparer.Ordinal);
     private readonly SortedSet<string> _unreported = new(StringComparer.Ordinal);   // in this view

@@ -5,7 +5,7 @@ namespace Membership.Failover.Local;
 
 /// <summary>Keeps the vote of a daemon that stops for good until the resources that depend on it have stopped (invariant I97).</summary>
 /// <remarks>Of two members that leave together, the one whose announcement is ordered later counts the votes without both.</remarks>
-internal sealed class VoteHandover(ReplicaContext context)
+internal sealed class VoteHandover(LocalContext context)
 {
     /// <summary>The time that a witness gets to grant its votes to a new view before they count as missing.</summary>
     private static readonly TimeSpan WitnessWait = TimeSpan.FromSeconds(3);

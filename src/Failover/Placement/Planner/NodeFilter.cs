@@ -20,7 +20,7 @@ internal sealed class NodeFilter(
     public bool AcceptsEveryMember(Instance instance) =>
         members.Length > 0 && _areAllAvailable && !_isAnyUnhealthy
         && instance is { RequiredClones.Count: 0, ApartFrom.Count: 0, Spec: { Only.Count: 0, Needs.Count: 0, Probes.Count: 0 } }
-        && facts[instance.Index] is { Failures: null, Replicas: null, HeldFollower: null };
+        && facts[instance.Index] is { Failures: null, CopySet: null, HeldFollower: null };
 
     /// <summary>Returns what keeps a copy off its own node, or null.</summary>
     public Obstacle? FindObstacleForCopy(Instance copy, in Candidate member) =>
@@ -99,9 +99,9 @@ internal sealed class NodeFilter(
                 return new Obstacle(node, ObstacleKind.NoCopy, name, clone.Name);
         }
 
-        if (facts[instance.Index].Replicas is { } replicas
-            && (replicas.FindObstacle(node) ?? FindWaitForPeer(instance, replicas, node)) is { } cause)
-            return new Obstacle(node, ObstacleKind.NotPromotable, name, new PromotionRefusal(cause, replicas.Unheard));
+        if (facts[instance.Index].CopySet is { } copySet
+            && (copySet.FindObstacle(node) ?? FindWaitForPeer(instance, copySet, node)) is { } cause)
+            return new Obstacle(node, ObstacleKind.NotPromotable, name, new PromotionRefusal(cause, copySet.Unheard));
         return taken?.GetValueOrDefault(node) is { } other ? new Obstacle(node, ObstacleKind.Apart, name, other) : null;
     }
 
@@ -122,7 +122,7 @@ internal sealed class NodeFilter(
     }
 
     /// <summary>A cold copy is also compared with an in-sync copy that is about to start, after its mount or in a restart.</summary>
-    private PromotionObstacle? FindWaitForPeer(Instance role, ReplicaSet set, NodeId node)
+    private PromotionObstacle? FindWaitForPeer(Instance role, CopySet set, NodeId node)
     {
         if (!set.ChecksPromotions || set.Primary?.Node == node || set.FindCopy(node)?.Report is not { IsCold: true }) return null;
         var peers = set.Copies.Where(peer => (!peer.IsStarted || peer.IsStopping) && set.GetSyncState(peer) == SyncState.InSync)
@@ -199,8 +199,8 @@ internal sealed class NodeFilter(
     /// <summary>Drops the members whose copies have failed while another kept running. This never displaces a working primary.</summary>
     public void DropFailedCopies(Instance role, List<int> eligible, List<Obstacle> obstacles)
     {
-        if (facts[role.Index] is not { Replicas: { } replicas } own) return;
-        var copies = eligible.Select(member => replicas.FindCopy(members[member].Node)).OfType<ReplicaCopy>().ToList();
+        if (facts[role.Index] is not { CopySet: { } copySet } own) return;
+        var copies = eligible.Select(member => copySet.FindCopy(members[member].Node)).OfType<DataCopy>().ToList();
         foreach (var failed in copies.Where(copy => copies.Exists(other => other.HasOutlasted(copy))))
         {
             if (!failed.IsGoingDown && (failed.Node == own.Holder || failed.Node == own.MovedTo)) continue;
@@ -213,16 +213,16 @@ internal sealed class NodeFilter(
     /// <summary>Drops the members whose copies are not ready to take over, if a better one or the primary itself is eligible.</summary>
     public void DropLessReady(Instance role, List<int> eligible, List<Obstacle> obstacles)
     {
-        if (facts[role.Index] is not { Replicas: { } replicas } own) return;
+        if (facts[role.Index] is not { CopySet: { } copySet } own) return;
         var isLeaving = own.Holder is not { } holder || own.IsStopping
-            || (replicas.FindCopy(holder)?.Report is { Switchover.NeedsPreparation: false }
+            || (copySet.FindCopy(holder)?.Report is { Switchover.NeedsPreparation: false }
                 && role.CollectGroup().Exists(each => facts[each.Index] is { IsWanted: true, IsRunning: false }));
-        var best = eligible.Min(member => replicas.GetReadiness(members[member].Node));
+        var best = eligible.Min(member => copySet.GetReadiness(members[member].Node));
         foreach (var member in eligible.ToList())
         {
             var node = members[member].Node;
             var isUnderWay = isLeaving && (node == own.MovedTo || node == own.ReturnsTo);
-            if (isUnderWay || replicas.GetReadiness(node) == best || replicas.FindSwitchoverObstacle(node) is not { } cause) continue;
+            if (isUnderWay || copySet.GetReadiness(node) == best || copySet.FindSwitchoverObstacle(node) is not { } cause) continue;
             eligible.Remove(member);
             obstacles.Add(new Obstacle(node, ObstacleKind.NotPromotable, role.Name, new PromotionRefusal(cause, [])));
         }
@@ -231,7 +231,7 @@ internal sealed class NodeFilter(
     /// <summary>Keeps only the members whose copies have the highest promotion score. A score never displaces a primary.</summary>
     public void DropLowerScores(Instance role, List<int> eligible, List<Obstacle> obstacles)
     {
-        if (facts[role.Index] is not { Replicas: { } replicas, Holder: null } own) return;
+        if (facts[role.Index] is not { CopySet: { } copySet, Holder: null } own) return;
         var highest = eligible.Max(GetScore);
         foreach (var member in eligible.FindAll(member => GetScore(member) < highest && members[member].Node != own.MovedTo))
         {
@@ -240,7 +240,7 @@ internal sealed class NodeFilter(
             obstacles.Add(new Obstacle(members[member].Node, ObstacleKind.NotPromotable, role.Name, refusal));
         }
 
-        int GetScore(int member) => replicas.FindCopy(members[member].Node)?.Report?.Score ?? 0;
+        int GetScore(int member) => copySet.FindCopy(members[member].Node)?.Report?.Score ?? 0;
     }
 
     /// <summary>Keeps only the members with a readable secondary, or else the primary's, and the one that an operator chose.</summary>

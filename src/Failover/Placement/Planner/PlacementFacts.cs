@@ -106,13 +106,13 @@ internal sealed record PlacementFacts
     public NodeId? OnlyMovableTo { get; init; }
 
     /// <summary>For a primary role, the state of its copies.</summary>
-    public ReplicaSet? Replicas { get; init; }
+    public CopySet? CopySet { get; init; }
 
     /// <summary>For a primary role that restarts in place, the copy for which it waits.</summary>
     public Instance? RestartingCopy { get; init; }
 
     /// <summary>For an instance with <see cref="ResourceSpec.WithSecondary"/>, the state of those copies.</summary>
-    public ReplicaSet? FollowedCopies { get; init; }
+    public CopySet? FollowedCopies { get; init; }
 
     public bool IsWanted => !IsStopped && !IsRemoved;
 

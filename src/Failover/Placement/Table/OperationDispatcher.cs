@@ -17,7 +17,7 @@ internal readonly struct OperationDispatcher(TableState state)
 
     public void Apply(NodeId sender, Operation operation)
     {
-        if (!ApplyToInstance(sender, operation) && !ApplyToNode(sender, operation) && !ReplicaSets.Apply(Catalog, sender, operation))
+        if (!ApplyToInstance(sender, operation) && !ApplyToNode(sender, operation) && !CopySets.Apply(Catalog, sender, operation))
             Fencing.Apply(sender, operation);
 
         // An operator's command is acknowledged only once enough disks have it.

@@ -80,7 +80,7 @@ internal sealed class RankRule(TableState state, uint protocolVersion)
         entry is { Record.IsStopped: false, Activity.IsRemoved: false, Instance.FailsAlone: false };
 
     private InSyncRecord? FindRecord(InstanceEntry entry) => entry.Spec is { IsPrimaryRole: true, Capabilities.KeepsInSyncSet: true }
-        ? state.Catalog.Replicas.Records.GetValueOrDefault(entry.Name)?.Record
+        ? state.Catalog.CopyTable.Records.GetValueOrDefault(entry.Name)?.Record
         : null;
 
     private bool TakesResources(NodeId node) => !state.Standby.Contains(node)

@@ -11,7 +11,7 @@ internal static class ReplicaSimulation
     /// <summary>Completes notifications and preparations, and lets restarted copies report as before. Returns true on a change.</summary>
     public static bool CompleteOneRound(InstanceCatalog catalog)
     {
-        var (table, hasChanged) = (catalog.Replicas, false);
+        var (table, hasChanged) = (catalog.CopyTable, false);
         foreach (var (name, transition) in table.Transitions.Where(static pair => pair.Value.Awaited.Count > 0).ToList())
             (table.Transitions[name], hasChanged) = (transition with { Awaited = [] }, true);
         foreach (var copy in catalog.Entries.Where(
@@ -32,7 +32,7 @@ internal static class ReplicaSimulation
     /// <summary>A copy that is not running now is assumed to have kept its data, and to get a score from its agent.</summary>
     private static CopyReport AssumeReport(InstanceCatalog catalog, InstanceEntry copy)
     {
-        var record = catalog.Replicas.Records.GetValueOrDefault(copy.Spec.ConfiguredName)?.Record;
+        var record = catalog.CopyTable.Records.GetValueOrDefault(copy.Spec.ConfiguredName)?.Record;
         return new CopyReport(copy.Spec.ConfiguredName, 0, CopyState.Idle)
         {
             Identity = record?.InSync.FirstOrDefault(each => each.Node == copy.Spec.Only[0]).Identity ?? 0,

@@ -1,8 +1,8 @@
 using Membership.Failover.Activity;
+using Membership.Failover.Copies;
 using Membership.Failover.Explanation;
 using Membership.Failover.Fencing;
 using Membership.Failover.Lifecycle;
-using Membership.Failover.Replicas;
 using Membership.Links;
 using Membership.Quorum;
 using Membership.Replication;
@@ -114,8 +114,8 @@ internal sealed class ResourceTable(TableState state, Dictionary<ulong, IReadOnl
         (state.ConnectivityReports, state.HasPendingConnectivity) = (0, false);
         ActivateAgreedConfiguration();
         reconciliation.ApplyReports();
-        Catalog.Replicas.BeginView(position, members);
-        if (Catalog.Replicas.Records.Count > 0) Activity.Disks.Await(position);
+        Catalog.CopyTable.BeginView(position, members);
+        if (Catalog.CopyTable.Records.Count > 0) Activity.Disks.Await(position);
         FencingSteps.BeginView(members);
         foreach (var entry in Catalog.Entries) InstanceEvents.OnViewBegan(Catalog, entry);
         Advance();
@@ -163,7 +163,7 @@ internal sealed class ResourceTable(TableState state, Dictionary<ulong, IReadOnl
 
         // A member's file may still have a resource that the adopted table has never had.
         if (state.Members.Values.All(member => member.Digest == state.Digest))
-            Catalog.Replicas.RemoveUnknown(name => Catalog.Find(name) is { Spec.IsPrimaryRole: true });
+            Catalog.CopyTable.RemoveUnknown(name => Catalog.Find(name) is { Spec.IsPrimaryRole: true });
     }
 
     /// <summary>Activates the configuration that all members have in their files. Until they agree, the active one stays.</summary>
@@ -233,7 +233,7 @@ internal sealed class ResourceTable(TableState state, Dictionary<ulong, IReadOnl
         SortedDictionary<NodeId, TimeSpan> graces = [];
         foreach (var doubt in Activity.Instances.SelectMany(static instance => instance.Doubts))
         {
-            if (doubt.Terms.Kind == LapseKind.Awaited && doubt.Terms.Grace >= graces.GetValueOrDefault(doubt.Node))
+            if (doubt.Terms.Kind == LeaseExpiryKind.Awaited && doubt.Terms.Grace >= graces.GetValueOrDefault(doubt.Node))
                 graces[doubt.Node] = doubt.Terms.Grace;
         }
 
@@ -256,20 +256,20 @@ internal sealed class ResourceTable(TableState state, Dictionary<ulong, IReadOnl
     public TableMemory GetMemory() => TableMemories.Collect(Activity);
 
     /// <summary>Returns the value of <see cref="MemberReport.Records"/> for a node.</summary>
-    public IReadOnlyList<RememberedRecord> RememberRecords(NodeId node) => Catalog.Replicas.Remember(node);
+    public IReadOnlyList<RememberedRecord> RememberRecords(NodeId node) => Catalog.CopyTable.Remember(node);
 
     /// <summary>Returns the copies of a resource with roles, or null if the table has no such resource.</summary>
-    public ReplicaSet? FindReplicaSet(string name) =>
-        Catalog.Find(name) is { } role && ReplicaSets.Describe(Catalog, role, Quorum) is { } set
+    public CopySet? FindCopySet(string name) =>
+        Catalog.Find(name) is { } role && CopySets.Describe(Catalog, role, Quorum) is { } set
             ? set with { AwaitsPreparation = Switchover.AwaitsPreparation(Catalog, role) }
             : null;
 
     /// <summary>True if an absent node may have a newer record of some resource.</summary>
-    public bool IsAnyRecordInDoubt => Catalog.Replicas.Records.Values.Any(static entry => !entry.IsCurrent);
+    public bool IsAnyRecordInDoubt => Catalog.CopyTable.Records.Values.Any(static entry => !entry.IsCurrent);
 
     /// <summary>Returns true if the record of a resource is on the author's disk and on enough others.</summary>
     public bool IsRecordDurable(string name, NodeId author) =>
-        Quorum is { } quorum && Catalog.Replicas.Records.GetValueOrDefault(name) is { } entry
+        Quorum is { } quorum && Catalog.CopyTable.Records.GetValueOrDefault(name) is { } entry
         && RecordDurability.IsDurable(Activity, quorum, entry, author);
 
     /// <summary>Returns true if the members are enough to make the record durable.</summary>

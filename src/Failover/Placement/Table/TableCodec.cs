@@ -1,8 +1,8 @@
 using Membership.Failover.Activity;
+using Membership.Failover.Copies;
 using Membership.Failover.Fencing;
 using Membership.Failover.Lifecycle;
 using Membership.Failover.Planner;
-using Membership.Failover.Replicas;
 using Membership.Quorum;
 
 namespace Membership.Failover.Table;
@@ -24,7 +24,7 @@ internal static class TableCodec
         }
 
         state.Fencing.Records.Write(writer, isDurable);
-        state.Catalog.Replicas.Write(writer, isDurable);
+        state.Catalog.CopyTable.Write(writer, isDurable);
     }
 
     /// <summary>Reads a table. Returns null, and fails the reader, if the bytes are malformed.</summary>
@@ -42,11 +42,11 @@ internal static class TableCodec
         }
 
         var records = FencingRecords.Read(ref reader);
-        var replicas = ReplicaTable.Read(ref reader, isDurable);
+        var copySet = CopyTable.Read(ref reader, isDurable);
         if (ResourceRelations.AreMalformed(resources.Select(static resource => resource.Spec))) reader.MarkFailed();
         if (reader.HasFailed) return null;
         foreach (var instance in instances) activity.Add(instance);
-        var state = new TableState(new InstanceCatalog(activity) { Replicas = replicas }, new FencingState(records)) { Digest = digest };
+        var state = new TableState(new InstanceCatalog(activity) { CopyTable = copySet }, new FencingState(records)) { Digest = digest };
         state.Catalog.Load(resources);
         state.Standby.UnionWith(standby);
         return state;

@@ -36,7 +36,7 @@ internal sealed class TableSimulation(ResourceTable table, QuorumState quorum)
         }
 
         // The members have the witness's votes now, so they have missed no grant since any record.
-        foreach (var grant in State.Catalog.Replicas.Records.Values.Select(static entry => entry.Record.WitnessGrant).Distinct().ToList())
+        foreach (var grant in State.Catalog.CopyTable.Records.Values.Select(static entry => entry.Record.WitnessGrant).Distinct().ToList())
         {
             if (quorum.WitnessGranted) table.Apply(members.Min(), new Operation.WitnessHistory(grant));
         }
@@ -180,7 +180,7 @@ internal sealed class TableSimulation(ResourceTable table, QuorumState quorum)
             KeeperSession = Nodes.Keepers[node].Session,
             NotReady = status.ListNotReady(),
             Attributes = status.Attributes,
-            Copies = State.Catalog.Replicas.Reports.GetValueOrDefault(node, []),
+            Copies = State.Catalog.CopyTable.Reports.GetValueOrDefault(node, []),
             Records = table.RememberRecords(node),
         };
         return new ReportingMember(node, Nodes.Keepers[node].Incarnation, report);

@@ -167,7 +167,8 @@ internal sealed class TableState(InstanceCatalog catalog, FencingState fencing) 
     }
 
     bool IFencingDemand.IsKeptForHold(InstanceActivity instance, NodeId node) =>
-        instance.FindDoubt(node, DoubtCause.LostGrant) is { Terms.Kind: LapseKind.Unlimited } && catalog.Find(instance.Name) is { } entry
+        instance.FindDoubt(node, DoubtCause.LostGrant) is { Terms.Kind: LeaseExpiryKind.Unlimited }
+        && catalog.Find(instance.Name) is { } entry
         && Graph.CollectDependents(entry, node, EdgeKind.Uses)
             .Exists(each => each.Activity.IsHeld && each.Activity.HasDoubt(node, DoubtCause.LostGrant));
 

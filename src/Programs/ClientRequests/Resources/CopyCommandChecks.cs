@@ -9,15 +9,15 @@ namespace Membership.Requests;
 
 /// <summary>Refuses the operator commands that would lose writes of a resource with roles, or leave it without a primary.</summary>
 /// <param name="getNodeName">Returns the name of a node.</param>
-public sealed class ReplicaCommandChecks(Func<NodeId, string> getNodeName)
+public sealed class CopyCommandChecks(Func<NodeId, string> getNodeName)
 {
     /// <exception cref="RpcException">The resource has no roles.</exception>
-    public static ReplicaSet RequireRoles(ResourceStatus resource) =>
-        resource is { Spec.IsPrimaryRole: true, Replicas: { } set }
+    public static CopySet RequireRoles(ResourceStatus resource) =>
+        resource is { Spec.IsPrimaryRole: true, CopySet: { } set }
             ? set
             : throw Refuse(
                 "RESOURCE_HAS_NO_ROLES", resource.Spec.Name,
-                resource.Replicas is { } other
+                resource.CopySet is { } other
                     ? $"{resource.Spec.Name} is one copy. Name the resource and the node, as in `{other.Spec.Name} NODE`."
                     : $"{resource.Spec.Name} has no replicated data. Use `mbr resource move` to choose its node.");
 
@@ -36,7 +36,7 @@ public sealed class ReplicaCommandChecks(Func<NodeId, string> getNodeName)
     }
 
     /// <exception cref="RpcException">The copy must not be overwritten now.</exception>
-    public void CheckRebuild(ReplicaSet set, NodeId node)
+    public void CheckRebuild(CopySet set, NodeId node)
     {
         if (BranchRule.CheckRebuild(set, node) is { } refusal)
             throw Refuse(
@@ -47,7 +47,7 @@ public sealed class ReplicaCommandChecks(Func<NodeId, string> getNodeName)
     /// <exception cref="RpcException">The copy on the target cannot be promoted now.</exception>
     public static void CheckMove(ResourceStatus head, NodeId target, Func<NodeText, string> format)
     {
-        if (head is not { Spec.IsPrimaryRole: true, Replicas: { } set } || set.FindCopy(target) is null
+        if (head is not { Spec.IsPrimaryRole: true, CopySet: { } set } || set.FindCopy(target) is null
             || (set.OpenPrimary is null ? set.FindObstacle(target) : set.FindSwitchoverObstacle(target)) is null)
             return;
         var reason = head.Obstacles.Where(each => each.Node == target).Select(static each => each.Reason).FirstOrDefault();
@@ -62,7 +62,7 @@ public sealed class ReplicaCommandChecks(Func<NodeId, string> getNodeName)
     {
         foreach (var resource in state.IsPrimary ? state.Resources : [])
         {
-            if (resource is not { Spec: { IsPrimaryRole: true, Capabilities.KeepsInSyncSet: true }, Replicas: { } set }
+            if (resource is not { Spec: { IsPrimaryRole: true, Capabilities.KeepsInSyncSet: true }, CopySet: { } set }
                 || resource.IsHeld || resource.IsStopped || resource.Owner != node
                 || set.Copies.Any(copy =>
                     copy.Node != node && !state.Standby.Contains(copy.Node) && set.FindSwitchoverObstacle(copy.Node) is null))
@@ -75,7 +75,7 @@ public sealed class ReplicaCommandChecks(Func<NodeId, string> getNodeName)
         }
     }
 
-    private string Describe(ReplicaSet set, NodeId chosen, BranchRefusal refusal)
+    private string Describe(CopySet set, NodeId chosen, BranchRefusal refusal)
     {
         var (name, node) = (set.Spec.Name, getNodeName(refusal.Node));
         var force = $"To use the data on {getNodeName(chosen)} all the same, and to give up what only other copies have, add --lose-writes";
@@ -99,7 +99,7 @@ public sealed class ReplicaCommandChecks(Func<NodeId, string> getNodeName)
         };
     }
 
-    private string ListPositions(ReplicaSet set) => string.Join(
+    private string ListPositions(CopySet set) => string.Join(
         "; ",
         set.Copies.Select(copy =>
             $"{getNodeName(copy.Node)}: "

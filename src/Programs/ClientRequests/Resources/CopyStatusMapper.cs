@@ -13,7 +13,7 @@ public static class CopyStatusMapper
     /// <summary>Returns null for any other resource.</summary>
     public static Proto.CopyStatus? ToProto(ResourceStatus resource, Func<NodeText, string> format)
     {
-        if (resource is not { Spec: { CopyOf: not null, Only: [var node] }, Replicas: { } set } || set.FindCopy(node) is not { } copy)
+        if (resource is not { Spec: { CopyOf: not null, Only: [var node] }, CopySet: { } set } || set.FindCopy(node) is not { } copy)
             return null;
         var status = new Proto.CopyStatus
         {

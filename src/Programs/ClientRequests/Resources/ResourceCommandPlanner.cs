@@ -21,7 +21,7 @@ public sealed class ResourceCommandPlanner(IReadOnlyList<ResourceStatus> resourc
     {
         RequireMovable(resource);
         var (name, head) = (resource.Spec.Name, _groups.FindHead(resource));
-        ReplicaCommandChecks.CheckMove(head, target, format);
+        CopyCommandChecks.CheckMove(head, target, format);
         if (_groups.ListPathToHead(resource).SkipLast(1).FirstOrDefault(static member => member.IsHeld)?.Spec.Name is { } held)
             throw Refuse(
                 "RESOURCE_HELD", held,

@@ -31,7 +31,7 @@ internal sealed class OutageCauseFinder(
 
         // If the owner still holds the resource, it was not interrupted, even if this node had lost sight of it.
         var isStillHeld = (resource.Owner, resource.StartNumber) == (from, served.StartNumber);
-        var cause = isStillHeld ? null : FindDeparture(from) ?? FindLapsedLease(from);
+        var cause = isStillHeld ? null : FindDeparture(from) ?? FindExpiredLease(from);
         return Refine(cause ?? FindTrouble(resource, from) ?? FindDecision(resource, served) ?? OutageCause.None, served);
     }
 
@@ -96,7 +96,7 @@ internal sealed class OutageCauseFinder(
             : null;
 
     /// <summary>If a lease expired during a membership change, the keeper's report follows the new era's first state.</summary>
-    private OutageCause? FindLapsedLease(NodeId from) =>
+    private OutageCause? FindExpiredLease(NodeId from) =>
         IsNewEra && membership.FindLeaseExpiry(at) is not null ? DescribeLeaseExpiry(from, null) : null;
 
     private OutageCause DescribeLeaseExpiry(NodeId node, DateTimeOffset? since)

@@ -5,7 +5,7 @@ using Membership.KeeperContract;
 namespace Membership.Daemon.Problems;
 
 /// <summary>Detects replicated data that takes no writes, has diverged, or has fewer copies in sync than it should.</summary>
-internal static class ReplicaProblems
+internal static class CopyProblems
 {
     /// <summary>After a failover or a move, a secondary normally needs a moment to be in sync again.</summary>
     private static readonly TimeSpan BehindListedAfter = TimeSpan.FromSeconds(2);
@@ -23,7 +23,7 @@ internal static class ReplicaProblems
                     ProblemKind.ReplicationUnsafe, name,
                     $"{name} has split: serve-both, so a network partition promotes DRBD on both nodes and splits the data.",
                     "Replace the script drbddisk by a resource of type drbd.");
-            if (resource is not { Spec: { IsPrimaryRole: true, Capabilities.KeepsInSyncSet: true }, IsRemoved: false, Replicas: { } set })
+            if (resource is not { Spec: { IsPrimaryRole: true, Capabilities.KeepsInSyncSet: true }, IsRemoved: false, CopySet: { } set })
                 continue;
             if (resource.Code == ReasonCodes.WritesBlocked)
                 yield return new Problem(
@@ -36,7 +36,7 @@ internal static class ReplicaProblems
         }
     }
 
-    private static Problem? DetectPendingRestart(ProblemFacts facts, ReplicaSet set)
+    private static Problem? DetectPendingRestart(ProblemFacts facts, CopySet set)
     {
         var (name, pending) = (set.Spec.Name, set.Copies.Where(IsRestartPending).Select(copy => facts.NameOf(copy.Node)).ToList());
         return pending.Count == 0 ? null : new Problem(
@@ -45,11 +45,11 @@ internal static class ReplicaProblems
             "Restart it when a switchover suits you. ALTER SYSTEM changes only one copy; to change all, use parameters.")
         { SuggestedCommand = $"mbr resource restart {name}" };
 
-        static bool IsRestartPending(ReplicaCopy copy) => copy.Report?.Conditions.HasFlag(CopyConditions.PendingRestart) == true;
+        static bool IsRestartPending(DataCopy copy) => copy.Report?.Conditions.HasFlag(CopyConditions.PendingRestart) == true;
     }
 
     /// <summary>A copy that is not running is covered by its own problem, or by its node's.</summary>
-    private static Problem? DetectForCopy(ProblemFacts facts, ReplicaSet set, ReplicaCopy copy)
+    private static Problem? DetectForCopy(ProblemFacts facts, CopySet set, DataCopy copy)
     {
         if (copy.Report is not { } report) return null;
         var (name, node, sync) = (set.Spec.Name, facts.NameOf(copy.Node), set.GetSyncState(copy));

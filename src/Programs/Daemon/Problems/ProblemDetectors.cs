@@ -13,7 +13,7 @@ internal static class ProblemDetectors
         HostNameProblems.Detect,
         ResourceProblems.Detect,
         ReadinessProblems.Detect,
-        ReplicaProblems.Detect,
+        CopyProblems.Detect,
         BalancerProblems.Detect,
         LockProblems.Detect,
         CheckpointProblems.Detect,

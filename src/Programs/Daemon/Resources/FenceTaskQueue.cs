@@ -20,12 +20,12 @@ internal sealed class FenceTaskQueue
         new BoundedChannelOptions(Capacity) { SingleReader = true, SingleWriter = true });
 
     /// <summary>Queues a fencing task. Called on the ring thread.</summary>
-    /// <param name="leaseLapseCount">
-    /// The lapse count of the lease under which the task is issued, or null if the task needs no lease.
+    /// <param name="leaseExpiryCount">
+    /// The expiry count of the lease under which the task is issued, or null if the task needs no lease.
     /// </param>
-    public void Enqueue(FenceOrder order, long? leaseLapseCount) =>
+    public void Enqueue(FenceOrder order, long? leaseExpiryCount) =>
         _queue.Writer.TryWrite(
-            new FenceTask(order, LeasePage.MonotonicNowNs + (order.Within.Ticks * TimeSpan.NanosecondsPerTick), leaseLapseCount));
+            new FenceTask(order, LeasePage.MonotonicNowNs + (order.Within.Ticks * TimeSpan.NanosecondsPerTick), leaseExpiryCount));
 
     /// <summary>Executes queued tasks until cancelled or until the ring thread stops.</summary>
     public async Task RunAsync(
@@ -60,15 +60,15 @@ internal sealed class FenceTaskQueue
         CurrentConfiguration current,
         CancellationToken cancellationToken)
     {
-        var (order, deadline, leaseLapseCount) = fenceTask;
+        var (order, deadline, leaseExpiryCount) = fenceTask;
         var report = current.Value.FindNode(order.Node) is { } machine
             ? await fencingClient.ExecuteAsync(
                 KeeperFencingClient.CreateCommand(
-                    machine, order.Action, deadline, leaseLapseCount) with
+                    machine, order.Action, deadline, leaseExpiryCount) with
                 { Hurries = order.IsUrgent }, cancellationToken)
             : new FenceDeviceResult(PowerStatus.Unknown, "the target node is no longer in this node's configuration", null);
         await host.InvokeAsync(loop => loop.Node.OnPower(loop.Now, order.Number, report.State, report.Reason, loop), cancellationToken);
     }
 
-    private sealed record FenceTask(FenceOrder Order, long Deadline, long? LeaseLapseCount);
+    private sealed record FenceTask(FenceOrder Order, long Deadline, long? LeaseExpiryCount);
 }

@@ -72,13 +72,13 @@ internal sealed class KeeperFencingClient(TimeProvider time)
 
     /// <summary>Creates a keeper command for a node's fence devices. Its request number is assigned when it is sent.</summary>
     /// <param name="deadline">The command's deadline, on the clock of <see cref="LeasePage.MonotonicNowNs"/>.</param>
-    /// <param name="leaseLapseCount">
-    /// The lapse count of the lease under which the cluster issues the command, or null if the command needs no lease.
+    /// <param name="leaseExpiryCount">
+    /// The expiry count of the lease under which the cluster issues the command, or null if the command needs no lease.
     /// </param>
-    public static KeeperCommand.Fence CreateCommand(NodeConfiguration target, FenceAction action, long deadline, long? leaseLapseCount) =>
+    public static KeeperCommand.Fence CreateCommand(NodeConfiguration target, FenceAction action, long deadline, long? leaseExpiryCount) =>
         new(
             0, target.Name, action, [.. target.FencingLevels.Select(static level => level.Select(ToKeeperDevice).ToList())], deadline,
-            leaseLapseCount);
+            leaseExpiryCount);
 
     private static FenceDeviceSpec ToKeeperDevice(FenceDevice device)
     {

@@ -9,7 +9,7 @@ namespace Membership.Daemon.Resources;
 /// <param name="named">One resource, or all copies of a clone.</param>
 /// <param name="plan">Plans a command, and throws <see cref="RpcException"/> if a request would be refused.</param>
 internal sealed class PossibleCommands(
-    FailoverState state, IReadOnlyList<ResourceStatus> named, ReplicaCommandChecks replicaChecks, Action<ResourceAction, NodeId> plan)
+    FailoverState state, IReadOnlyList<ResourceStatus> named, CopyCommandChecks copyChecks, Action<ResourceAction, NodeId> plan)
 {
     /// <param name="eligible">The nodes on which the head of the resource's group could run.</param>
     public IEnumerable<(ResourceAction Action, NodeId Node)> ListActions(IEnumerable<NodeId> eligible)
@@ -32,9 +32,9 @@ internal sealed class PossibleCommands(
             .Select(static each => (each.Action, each.Node));
     }
 
-    public IEnumerable<NodeId> ListPromotable() => state.IsPrimary && named[0] is { Spec.IsPrimaryRole: true, Replicas: { } set } role
+    public IEnumerable<NodeId> ListPromotable() => state.IsPrimary && named[0] is { Spec.IsPrimaryRole: true, CopySet: { } set } role
         ? set.Copies.Select(static copy => copy.Node)
-            .Where(node => !HasHeldCopy(role, node) && IsAccepted(() => replicaChecks.CheckPromotion(role, node, false)))
+            .Where(node => !HasHeldCopy(role, node) && IsAccepted(() => copyChecks.CheckPromotion(role, node, false)))
         : [];
 
     /// <summary>A promotion would change a copy that an operator has asked the cluster to leave alone.</summary>

@@ -39,7 +39,7 @@ internal sealed class ResourceApi(
 
     private readonly StreamLimiter _watches = new(WatchesMax, "resources are being watched by");
     private readonly StreamLimiter _consumerStreams = new(ConsumerClientsMax, "resources are being served by");
-    private readonly ReplicaCommandChecks _replicaChecks = new(configuration.GetDisplayName);
+    private readonly CopyCommandChecks _copyChecks = new(configuration.GetDisplayName);
 
     /// <summary>Returns the content of this node's configuration file.</summary>
     public Func<byte[]> ReadFile { get; init; } = static () => [];
@@ -112,7 +112,7 @@ internal sealed class ResourceApi(
         Proto.SetNodeStandbyRequest request, ServerCallContext context)
     {
         var node = FindNode(request.Node);
-        if (request.Standby) _replicaChecks.CheckStandby(Current.State, node);
+        if (request.Standby) _copyChecks.CheckStandby(Current.State, node);
         var known = await operations.SubmitAsync(new Operation.Standby(node, request.Standby), null, context.CancellationToken);
         return new Proto.SetNodeStandbyResponse { Table = mapper.ToProto(known) };
     }
@@ -121,7 +121,7 @@ internal sealed class ResourceApi(
     {
         var (role, node) = (FindResource(request.Name), FindNode(request.Node));
         if (!Current.State.IsPrimary) throw ResourceOperationSubmitter.CreateNotQuorateError();
-        _replicaChecks.CheckPromotion(role, node, request.LoseWrites);
+        _copyChecks.CheckPromotion(role, node, request.LoseWrites);
         var known = await operations.SubmitAsync(
             new Operation.Promote(request.Name, node, request.LoseWrites), "the copies might have changed by the time quorum returns",
             context.CancellationToken);
@@ -132,7 +132,7 @@ internal sealed class ResourceApi(
     {
         var (role, node) = (FindResource(request.Name), FindNode(request.Node));
         if (!Current.State.IsPrimary) throw ResourceOperationSubmitter.CreateNotQuorateError();
-        _replicaChecks.CheckRebuild(ReplicaCommandChecks.RequireRoles(role), node);
+        _copyChecks.CheckRebuild(CopyCommandChecks.RequireRoles(role), node);
         var copy = FindResources(request.Name).First(each => each.Spec.CopyOf is not null && each.Spec.MayRunOn(node));
         var known = await operations.SubmitAsync(
             new Operation.Rebuild(request.Name, node), "the copies might have changed by the time quorum returns",
@@ -172,7 +172,7 @@ internal sealed class ResourceApi(
     {
         var known = Current;
         var named = ResourceLookup.Find(known.State.Resources, request.Name);
-        var possible = new PossibleCommands(known.State, named, _replicaChecks, (action, node) => PlanCommand(request.Name, action, node));
+        var possible = new PossibleCommands(known.State, named, _copyChecks, (action, node) => PlanCommand(request.Name, action, node));
         var eligible = named[0].Spec.CopyOf is not null ? []
             : mapper.Explain(known, new ColocationGroups(known.State.Resources).FindHead(named[0])).Nodes
                 .Where(static choice => choice.Possible).Select(static choice => new NodeId((ushort)choice.Node)).Order().ToList();

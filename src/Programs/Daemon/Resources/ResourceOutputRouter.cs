@@ -204,10 +204,10 @@ internal sealed class ResourceOutputRouter : IKeeperLink, IDisposable
         _lease is { } page ? command.BindToLease(page.ExpiryCount, LeasePage.MonotonicNowNs >= page.ReadDeadline()) : command);
 
     /// <summary>
-    /// The lapse count of the lease under which a command is issued. An expired lease adds one, because the page counts that lapse only at
-    /// the next renewal.
+    /// The expiry count of the lease under which a command is issued. An expired lease adds one, because the page counts that expiry only
+    /// at the next renewal.
     /// </summary>
-    private long? LeaseLapseCount =>
+    private long? LeaseExpiryCount =>
         _lease is { } page ? page.ExpiryCount + (LeasePage.MonotonicNowNs >= page.ReadDeadline() ? 1 : 0) : null;
 
     /// <summary>Returns the name of a node in the active configuration.</summary>
@@ -221,7 +221,7 @@ internal sealed class ResourceOutputRouter : IKeeperLink, IDisposable
     /// Queues a fencing task. A status query needs no lease, so even a node that may not fence can send one. Called on the ring thread.
     /// </summary>
     public void RunFenceOrder(FenceOrder order) =>
-        FenceTasks.Enqueue(order, order.Action == FenceAction.QueryStatus ? null : LeaseLapseCount);
+        FenceTasks.Enqueue(order, order.Action == FenceAction.QueryStatus ? null : LeaseExpiryCount);
 
     /// <summary>
     /// Asks the keeper to announce this node's virtual IPs once in each new era. Called on the ring thread, after the commands that follow

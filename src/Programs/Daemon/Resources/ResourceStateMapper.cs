@@ -48,7 +48,7 @@ internal sealed class ResourceStateMapper(CurrentConfiguration configuration, Qu
     {
         var state = known.State;
         if (state.IsPrimary) return AddTimeLeft(known, resource);
-        resource = resource with { Replicas = null };
+        resource = resource with { CopySet = null };
         if (state.SuspendedResources.TryGetValue(resource.Spec.Name, out var policy)) return DescribeSuspension(known, resource, policy);
         if (state.LocalResources.Contains(resource.Spec.Name)) return resource;
         if (IsQuorate)

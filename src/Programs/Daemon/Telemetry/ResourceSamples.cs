@@ -80,11 +80,11 @@ internal static class ResourceSamples
     public static Sample[] KeeperSamples(TelemetrySnapshot s) =>
         s.Ring.Resources.IsKeeperResponding is { } isResponding ? [Sample.Create(isResponding ? 1 : 0)] : [];
 
-    private static IEnumerable<Sample> CopySamples(TelemetrySnapshot s, Func<ReplicaSet, ReplicaCopy, double?> getValue)
+    private static IEnumerable<Sample> CopySamples(TelemetrySnapshot s, Func<CopySet, DataCopy, double?> getValue)
     {
         foreach (var resource in ResourcesIfPrimary(s))
         {
-            if (resource is not { Spec.IsPrimaryRole: true, Replicas: { } set }) continue;
+            if (resource is not { Spec.IsPrimaryRole: true, CopySet: { } set }) continue;
             foreach (var copy in set.Copies)
             {
                 if (getValue(set, copy) is { } value)

@@ -180,7 +180,7 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceOutputRouter feed) :
         {
             // Earlier commands of the scenario could remove the obstacle, so only the first can be judged.
             if (scenario.Operations is [Operation.Standby(var standby, true), ..])
-                new ReplicaCommandChecks(NameOf).CheckStandby(state, standby);
+                new CopyCommandChecks(NameOf).CheckStandby(state, standby);
             return null;
         }
         catch (RpcException refused)

@@ -28,7 +28,7 @@ public sealed class PossibleCommandsTests
             .Select(static node => CreateRunning(new ResourceSpec($"db@{node}", "ocf", "{}") { CopyOf = "db", Only = [node] }, node))
             .Select(static copy => copy with { IsHeld = copy.Owner == Nodes[1] });
         var state = FailoverState.Unknown with { IsPrimary = isQuorate, Resources = [role, .. copies] };
-        return new PossibleCommands(state, [role], new ReplicaCommandChecks(static node => $"{node}"), static (_, _) => { })
+        return new PossibleCommands(state, [role], new CopyCommandChecks(static node => $"{node}"), static (_, _) => { })
             .ListActions(Nodes);
     }
 

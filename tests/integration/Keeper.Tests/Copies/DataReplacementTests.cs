@@ -1,6 +1,6 @@
 using Membership.Keeper.Postgres;
 
-namespace Membership.Keeper.Tests.Replicas;
+namespace Membership.Keeper.Tests.Copies;
 
 /// <summary>Tests that a full copy keeps the layout of a PostgreSQL copy, and that the data notices a lost state directory.</summary>
 public sealed class DataReplacementTests : IDisposable

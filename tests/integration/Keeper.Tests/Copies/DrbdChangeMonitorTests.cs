@@ -1,7 +1,7 @@
 using Membership.Keeper.Drbd;
 using Microsoft.Extensions.Time.Testing;
 
-namespace Membership.Keeper.Tests.Replicas;
+namespace Membership.Keeper.Tests.Copies;
 
 public sealed class DrbdChangeMonitorTests : IDisposable
 {

@@ -2,7 +2,7 @@ using System.Diagnostics;
 using System.Net;
 using Membership.KeeperContract;
 
-namespace Membership.Keeper.Tests.Replicas;
+namespace Membership.Keeper.Tests.Copies;
 
 /// <summary>Runs a keeper whose DRBD programs are <c>drbd_standin</c>, and plays its daemon for the resource <c>disk</c> on n1.</summary>
 internal sealed class DrbdStandIn : IAsyncDisposable

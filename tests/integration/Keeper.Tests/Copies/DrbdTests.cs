@@ -1,8 +1,8 @@
 using Membership.KeeperContract;
 using Membership.Namespaces;
-using static Membership.Keeper.Tests.Replicas.DrbdStandIn;
+using static Membership.Keeper.Tests.Copies.DrbdStandIn;
 
-namespace Membership.Keeper.Tests.Replicas;
+namespace Membership.Keeper.Tests.Copies;
 
 /// <summary>Tests <c>type: drbd</c> against the recorded answers of DRBD's programs.</summary>
 [Trait("Depth", "daemons")]

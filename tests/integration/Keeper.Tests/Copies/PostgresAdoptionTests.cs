@@ -1,6 +1,6 @@
 using Membership.Keeper.Postgres;
 
-namespace Membership.Keeper.Tests.Replicas;
+namespace Membership.Keeper.Tests.Copies;
 
 /// <summary>Tests how the keeper reads what an existing installation of PostgreSQL has set up.</summary>
 public sealed class PostgresAdoptionTests

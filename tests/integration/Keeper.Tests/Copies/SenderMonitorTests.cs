@@ -2,7 +2,7 @@ using Membership.Keeper.Postgres;
 using Membership.KeeperContract;
 using Microsoft.Extensions.Time.Testing;
 
-namespace Membership.Keeper.Tests.Replicas;
+namespace Membership.Keeper.Tests.Copies;
 
 /// <summary>Tests how a PostgreSQL primary names its secondaries, and decides which of them keep up.</summary>
 public class SenderMonitorTests

@@ -1,7 +1,7 @@
 using System.Numerics;
 using Membership.Keeper.Postgres;
 
-namespace Membership.Keeper.Tests.Replicas;
+namespace Membership.Keeper.Tests.Copies;
 
 /// <summary>Tests where the WAL ends, with three records of which the second has its header on two pages.</summary>
 public sealed class WalScanTests : IDisposable

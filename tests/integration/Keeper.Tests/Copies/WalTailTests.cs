@@ -1,6 +1,6 @@
 using Membership.Keeper.Postgres;
 
-namespace Membership.Keeper.Tests.Replicas;
+namespace Membership.Keeper.Tests.Copies;
 
 /// <summary>Tests how a replay that stops before the received position is judged.</summary>
 public sealed class WalTailTests : IDisposable

@@ -55,7 +55,8 @@ internal static class ProgramsUnderTest
     private static string PathOf(string program) => program switch
     {
         "mbr" => Environment.GetEnvironmentVariable("MBR") ?? ExecutablesUnderTest.GetProjectOutput("Programs/Cli", program),
-        "membershipd" => Environment.GetEnvironmentVariable("MEMBERSHIPD") ?? ExecutablesUnderTest.GetProjectOutput("Programs/Daemon", program),
+        "membershipd" => Environment.GetEnvironmentVariable("MEMBERSHIPD")
+            ?? ExecutablesUnderTest.GetProjectOutput("Programs/Daemon", program),
         // The launchers' build has the keeper next to the daemon's folder.
         _ => Path.GetFullPath(Path.Combine(PathOf("membershipd"), "..", "..", program, program)) is var sibling && File.Exists(sibling)
             ? sibling

@@ -100,7 +100,7 @@ public sealed class ReplicatedDatabase
     /// <summary>A loss needs a failover at the wrong moment, so the state that would allow one already counts as a violation.</summary>
     private void CheckRecordIsTrue(VirtualCopy primary, int acknowledgedCount)
     {
-        if (primary.Host.Node?.Resources is not { IsPrimary: true, Resources: [{ Replicas: { IsCurrent: true, Record: { } record } }, ..] }
+        if (primary.Host.Node?.Resources is not { IsPrimary: true, Resources: [{ CopySet: { IsCurrent: true, Record: { } record } }, ..] }
             || record.Branch != primary.Data.Branch)
             return;
         if (_recordedOffsetsByBranch.GetValueOrDefault(record.Branch).Latest is var latest && record.LogOffset > latest)

@@ -4,7 +4,7 @@ using Membership.KeeperContract;
 namespace Membership.Virtual;
 
 /// <summary>
-/// A database with synchronous replication on one host, and the keeper's part in driving it, as src/Failover/Keeper/Replicas does.
+/// A database with synchronous replication on one host, and the keeper's part in driving it, as src/Failover/Keeper/Copies does.
 /// </summary>
 /// <remarks>
 /// The database keeps running while its keeper is frozen or dead. A wider wait set takes effect late, as PostgreSQL's does. A rewind first
@@ -292,7 +292,7 @@ internal sealed class VirtualCopy(ReplicatedDatabase database, SimulatedCluster 
             IsUsable = Data.Branch != 0,
             Conditions = _memory.IsCold ? CopyConditions.Cold : CopyConditions.None,
             Switchover = new(IsLagging, NeedsPreparation: IsPrimary && !IsPrepared, Slots),
-            Position = length is { } offset ? new CopyPosition(1, 1, (ulong)offset, WasReplica: false) : null,
+            Position = length is { } offset ? new CopyPosition(1, 1, (ulong)offset, WasSecondary: false) : null,
         };
         ConnectedCopy[] connected = IsPrimary
             ? [.. ListStreaming().Select(static each => new ConnectedCopy(each.Host.Id, each.Data.Identity, true))]

@@ -202,7 +202,7 @@ public sealed class CopyScenario(SimulatedCluster world, Func<int, int> choose, 
         && Hosts.All(host => GetSet(host) is { OpenPrimary: not null, IsCurrent: true, Record.Voters.Count: 1 } set
             && set.Copies.All(copy => copy.Report is not null && set.GetSyncState(copy) == SyncState.InSync));
 
-    private static ReplicaSet? GetSet(SimulatedHost host) => GetStatus(host)?.Replicas;
+    private static CopySet? GetSet(SimulatedHost host) => GetStatus(host)?.CopySet;
 
     private static ResourceStatus? GetStatus(SimulatedHost host) =>
         host.Node?.Resources is { IsPrimary: true, Resources: [var role, ..] } ? role : null;
@@ -215,7 +215,7 @@ public sealed class CopyScenario(SimulatedCluster world, Func<int, int> choose, 
         for (var deadline = world.Now + RecoveryTimeout; world.Now < deadline && !(isMet = condition());)
             advance(Second / 10, static () => false);
         if (isMet) return;
-        var states = Hosts.Select(static host => GetStatus(host) is { Replicas: { } set } role
+        var states = Hosts.Select(static host => GetStatus(host) is { CopySet: { } set } role
             ? $"node {host.Id}: {role.State} ({role.Reason}), {string.Join('/', set.Copies.Select(set.GetSyncState))}"
             : $"node {host.Id}: {host.Node?.Quorum.Reason ?? "down"}");
         throw new InvariantViolationException("I64", $"{failure}: {string.Join("; ", states)}");

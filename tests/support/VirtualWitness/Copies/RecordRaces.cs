@@ -16,7 +16,7 @@ internal sealed class RecordRaces(
     private readonly VirtualCopy _primary = database.Copies.Single(static copy => copy.IsPrimary);
     private readonly List<VirtualCopy> _secondaries = [.. database.Copies.Where(static copy => !copy.IsPrimary)];
 
-    private InSyncRecord? Record => _primary.Host.Node?.Resources.Resources is [var role, ..] ? role.Replicas?.Record : null;
+    private InSyncRecord? Record => _primary.Host.Node?.Resources.Resources is [var role, ..] ? role.CopySet?.Record : null;
 
     /// <summary>Runs a sequence that the cluster must survive without an operator.</summary>
     public void RunOne()

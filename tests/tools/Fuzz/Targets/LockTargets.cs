@@ -42,7 +42,7 @@ internal sealed class LockTableHarness
         Table.WriteLocal(local);
         _position = new LogPosition(_position.Era + 1, 0);
         Table.BeginView(_position,
-            [.. new ushort[] { 1, 2, 3 }.Select(id => new ReplicaMember(new NodeId(id), id, local.ToArray()))], true);
+            [.. new ushort[] { 1, 2, 3 }.Select(id => new TableMember(new NodeId(id), id, local.ToArray()))], true);
     }
 
     public void Apply(NodeId sender, ReadOnlySpan<byte> operation)

@@ -85,7 +85,7 @@ internal sealed class ResourceTableHarness : DiscardedEffects
         var local = report.ToArray();
         local[0] = (byte)KeeperState.Answering;
         Table.OnQuorumState(new QuorumState(null, true, 2, 2, 3, "", [], 1, false, false, default));
-        Table.BeginView(_position, [new ReplicaMember(One, 1, local), new ReplicaMember(Two, 2, local)], earlierLeasesExpired: true);
+        Table.BeginView(_position, [new TableMember(One, 1, local), new TableMember(Two, 2, local)], earlierLeasesExpired: true);
         Settle();
     }
 

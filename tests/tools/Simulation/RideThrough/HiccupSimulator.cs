@@ -92,7 +92,7 @@ internal sealed class HiccupSimulator
             if (CountStarts().Except(starts).Select(static each => each.Name).ToList() is [_, ..] restarted)
                 throw new InvariantViolationException("I81", $"{string.Join(", ", restarted)} restarted after {hiccup}");
 
-            // Frequent lapses rightly move the resources of a node.
+            // Frequent lease expiries rightly move the resources of a node.
             Advance(30 * Second, static () => false);
         }
     }

@@ -20,7 +20,7 @@ internal static class DependencyResolver
             if (hasChanged)
                 continue;
             List<ResourceDraft> remaining = [.. drafts.Where(static draft => draft.Failure is null)];
-            if (remaining.Exists(LimitCopies) || FailInvalidReplicas(remaining) || FailBeyondLimit(remaining)
+            if (remaining.Exists(LimitCopies) || FailInvalidRoles(remaining) || FailBeyondLimit(remaining)
                 || !StartOrder.TrySort(remaining, out var sorted))
                 continue;
             var forest = new ColocationForest(sorted);
@@ -68,7 +68,7 @@ internal static class DependencyResolver
         return true;
     }
 
-    private static bool FailInvalidReplicas(List<ResourceDraft> drafts)
+    private static bool FailInvalidRoles(List<ResourceDraft> drafts)
     {
         HashSet<(string Data, string Node)> used = [];
         foreach (var draft in drafts.Where(static draft => draft.HasRoles))
