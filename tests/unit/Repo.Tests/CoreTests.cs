@@ -9,12 +9,14 @@ namespace Membership.Repo.Tests;
 /// </summary>
 public partial class CoreTests
 {
+    private const string ReplicaCore = "src/Client/Replicas/Core";
+
     private static readonly string[] ProtocolCores =
     [
         .. Repository.Files("src", ".csproj")
             .Where(static path => Repository.Read(path).Contains("<IsProtocolCore>true", StringComparison.Ordinal))
             .Select(Repository.GetSourceProject),
-        "src/Client/Replicas/Core",
+        ReplicaCore,
     ];
 
     public static TheoryData<string> CoreFiles => [.. ProtocolCores.SelectMany(core => Repository.Files(core, ".cs"))];
@@ -26,6 +28,23 @@ public partial class CoreTests
         var code = CSharpText.BlankCommentsAndLiterals(Repository.Read(path));
 
         Assert.Empty(BannedConstruct().Matches(code).Select(found => $"{path}:{GetLineNumber(code, found.Index)}: {found.Value}"));
+    }
+
+    // Project references keep the other cores from reaching impure code through a helper. This one shares its project with such code.
+    [Fact]
+    public void Replica_core_uses_only_plain_data_of_the_SDK()
+    {
+        var core = Repository.Files(ReplicaCore, ".cs").ToList();
+        var code = string.Concat(core.Select(static path => CSharpText.BlankCommentsAndLiterals(Repository.Read(path))));
+        var used =
+            from path in Repository.Files("src/Client", ".cs").Except(core)
+            from Match type in SourceTests.OuterTypeName().Matches(Repository.Read(path))
+            where Regex.IsMatch(code, $@"\b{type.Groups["name"].Value}\b")
+            select type.Groups["name"].Value;
+
+        Assert.Equal(
+            "Checkpoint Member MembershipException MembershipReason PayloadBuffers ReplicaPhase ReplicatedWriteException",
+            string.Join(' ', used.Distinct().Order(StringComparer.Ordinal)));
     }
 
     [Theory]

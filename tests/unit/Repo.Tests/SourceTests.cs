@@ -147,7 +147,7 @@ public partial class SourceTests
     [GeneratedRegex(
         @"^(?:public|internal) (?:(?:static|sealed|abstract|partial|readonly|ref|unsafe) )*(?:class|interface|enum|record(?: (?:class|struct))?|struct) (?<name>\w+)",
         RegexOptions.Multiline)]
-    private static partial Regex OuterTypeName();
+    internal static partial Regex OuterTypeName();
 
     [GeneratedRegex(@"Invariant\.Holds\([^;]*?,\s*""(?<id>[A-Z]+-?\d+)""\s*[,)]")]
     private static partial Regex InvariantId();
