@@ -3,6 +3,7 @@ using Membership.Keeper.Balancing;
 using Membership.Keeper.Copies;
 using Membership.Keeper.Resources;
 using Membership.Keeper.Runs;
+using Membership.Keeper.Scans;
 using Membership.Keeper.Watchdog;
 using Membership.KeeperContract;
 using Membership.Linux;
@@ -237,7 +238,7 @@ internal sealed class HeldResources
     {
         var (hold, started) = (new HoldFlag(record.IsOnHold), record.AsStarted());
         var resource = _factory.Create(started, hold, () => run.Record.Exclusive is not false, () => run.Record.ExpiryPolicy);
-        resource.OnAddressConflict(_scans.ReportWarnings);
+        resource.Find<IHoldsAddress>()?.OnAddressConflict(_scans.ReportWarnings);
         return new RunExecutor(run, record, resource, hold, _driver, _services)
         {
             Waiver = run.Descriptor.StopsByProgram && resource is not (IRoleCopy or RoleRun)

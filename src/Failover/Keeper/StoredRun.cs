@@ -22,7 +22,7 @@ internal sealed record StoredRun(
     bool? Exclusive = null) : RunRecord(Name, StartNumber, Type, Settings, StopTimeoutMs, State, Exclusive)
 {
     /// <summary>
-    /// Whether the service already reported running before the keeper started it. See <see cref="Resources.StopAttempt.RanBeforeStart"/>.
+    /// Whether the service already reported running before the keeper started it. See <see cref="Services.StopAttempt.RanBeforeStart"/>.
     /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool RanBeforeStart { get; init; }

@@ -1,3 +1,4 @@
+using Membership.Keeper.Systemd;
 using Membership.KeeperContract;
 using Membership.Namespaces;
 
@@ -78,7 +79,7 @@ public class DropInTests
     {
         var responses = new Queue<string?>(["Id=db.service\nAfter=multi-user.target\n\nId=membershipd.service\nAfter=\n", null]);
 
-        Assert.Null(await Resources.SystemdUnitOrdering.ReadAsync(
+        Assert.Null(await SystemdUnitOrdering.ReadAsync(
             ["db.service"], "membershipd.service", _ => Task.FromResult(responses.Dequeue())));
     }
 

@@ -1,4 +1,4 @@
-using Membership.Keeper.Resources;
+using Membership.Keeper.Hooks;
 using Microsoft.Extensions.Time.Testing;
 
 namespace Membership.Keeper.Tests;

@@ -1,5 +1,6 @@
 using Membership.Keeper.Processes;
-using Membership.Keeper.Resources;
+using Membership.Keeper.Scripts;
+using Membership.Keeper.Services;
 using Membership.KeeperContract;
 using Membership.Linux;
 using Membership.Namespaces;

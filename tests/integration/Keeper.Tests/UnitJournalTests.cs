@@ -1,4 +1,4 @@
-using Membership.Keeper.Resources;
+using Membership.Keeper.Systemd;
 
 namespace Membership.Keeper.Tests;
 

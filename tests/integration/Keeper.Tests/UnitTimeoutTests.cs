@@ -1,4 +1,4 @@
-using Membership.Keeper.Resources;
+using Membership.Keeper.Systemd;
 using Membership.KeeperContract;
 using Membership.Namespaces;
 

@@ -1,10 +1,9 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Net;
 using System.Net.Sockets;
-using Membership.Keeper.Addresses;
 using Membership.Keeper.Routers;
 
-namespace Membership.Keeper.Resources;
+namespace Membership.Keeper.Addresses;
 
 /// <summary>Announces a virtual IP to its neighbours, and detects and handles other hosts that claim it.</summary>
 /// <param name="isRemoved">Whether an operator has removed the address during a hold.</param>

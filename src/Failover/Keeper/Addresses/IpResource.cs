@@ -1,19 +1,19 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Net;
 using System.Net.Sockets;
-using Membership.Keeper.Addresses;
+using Membership.Keeper.Resources;
 using Membership.Keeper.Routers;
 using Membership.KeeperContract;
 using Membership.Linux;
 
-namespace Membership.Keeper.Resources;
+namespace Membership.Keeper.Addresses;
 
 /// <summary>
 /// The <c>ip</c> resource type: a virtual IP that passes traffic on this node only while the lease is valid, even if the keeper freezes or
 /// dies.
 /// </summary>
 [SuppressMessage("Design", "CA1001", Justification = "The cancellation token source has no timer, so it holds nothing to free.")]
-internal sealed class IpResource : IResource
+internal sealed class IpResource : IResource, IHoldsAddress, ISchedulesChecks, IStopsUnmanaged, IAbandonable, IObservesLeaseRestored
 {
     private static readonly TimeSpan RemovalRetryInterval = TimeSpan.FromMilliseconds(50);
 

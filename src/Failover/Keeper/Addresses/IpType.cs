@@ -1,10 +1,11 @@
 using System.Net.NetworkInformation;
-using Membership.Keeper.Addresses;
 using Membership.Keeper.Readiness;
+using Membership.Keeper.Resources;
+using Membership.Keeper.Scans;
 using Membership.KeeperContract;
 using Membership.Linux;
 
-namespace Membership.Keeper.Resources;
+namespace Membership.Keeper.Addresses;
 
 /// <summary>The resource type <c>ip</c>.</summary>
 internal sealed class IpType : IResourceType

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Membership.Keeper.Readiness;
 using Membership.Keeper.Resources;
+using Membership.Keeper.Scans;
 using Membership.KeeperContract;
 
 namespace Membership.Keeper.Balancing;

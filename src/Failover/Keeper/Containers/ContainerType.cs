@@ -1,5 +1,6 @@
 using Membership.Keeper.Readiness;
 using Membership.Keeper.Resources;
+using Membership.Keeper.Scans;
 using Membership.KeeperContract;
 
 namespace Membership.Keeper.Containers;

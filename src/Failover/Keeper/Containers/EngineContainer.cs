@@ -14,7 +14,8 @@ namespace Membership.Keeper.Containers;
 [SuppressMessage(
     "Design", "CA1001",
     Justification = "The cancellation token source has no timer, so it holds nothing to free. StopAsync disposes _output.")]
-internal sealed class EngineContainer : IResource
+internal sealed class EngineContainer
+    : IResource, ISchedulesChecks, IChangesChecks, IContinuesProcesses, IStopsUnmanaged, IAbandonable, IFreezable
 {
     private static readonly TimeSpan ExitPollInterval = TimeSpan.FromMilliseconds(250);
 
@@ -155,6 +156,8 @@ internal sealed class EngineContainer : IResource
 
     public IReadOnlyList<ControlGroup> FindCgroupsToFreeze() =>
         _record is { } record && _processes.FindCgroupNamedAfter(record.Id) is { } group ? [group] : [];
+
+    public bool HasEscapedProcesses() => false;   // The engine keeps all processes in the container's cgroup.
 
     public void ForceStop()
     {

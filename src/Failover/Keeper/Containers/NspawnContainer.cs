@@ -8,7 +8,7 @@ namespace Membership.Keeper.Containers;
 /// A container of systemd-nspawn. That program stays in the foreground and keeps the container in the run's cgroup, so it is supervised as
 /// a <see cref="ProcessResource"/>.
 /// </summary>
-internal sealed class NspawnContainer : IResource
+internal sealed class NspawnContainer : IResource, IChangesChecks, IContinuesProcesses, IFreezable
 {
     private ContainerSettings _settings;
     private readonly RunContext _run;

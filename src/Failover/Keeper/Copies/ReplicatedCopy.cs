@@ -10,7 +10,7 @@ namespace Membership.Keeper.Copies;
 /// that an observation never overlaps a change.
 /// </summary>
 [SuppressMessage("Design", "CA1001", Justification = "The semaphores and cancellation token sources have no timer or wait handle.")]
-internal sealed class ReplicatedCopy : IResource, IRoleCopy
+internal sealed class ReplicatedCopy : IResource, IRoleCopy, ISchedulesChecks, IAbandonable
 {
     private static readonly TimeSpan FirstRetryDelay = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan RetryDelayMax = TimeSpan.FromSeconds(30);

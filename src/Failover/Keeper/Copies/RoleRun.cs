@@ -5,7 +5,7 @@ using Membership.Linux;
 namespace Membership.Keeper.Copies;
 
 /// <summary>One run of a primary role. It has no processes of its own: it promotes and demotes the local copy.</summary>
-internal sealed class RoleRun(RunContext run, CopyRegistry copies) : IResource
+internal sealed class RoleRun(RunContext run, CopyRegistry copies) : IResource, ISchedulesChecks
 {
     private IRoleCopy? _copy;
 

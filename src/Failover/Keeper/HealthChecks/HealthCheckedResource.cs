@@ -1,5 +1,5 @@
 using Membership.Keeper.Resources;
-using Membership.KeeperContract;
+using Membership.Keeper.Systemd;
 using Membership.Linux;
 
 namespace Membership.Keeper.HealthChecks;
@@ -18,7 +18,7 @@ internal sealed class HealthCheckedResource(
     bool isStarting,
     HoldFlag hold,
     Action<string> log,
-    TimeProvider time) : IResource
+    TimeProvider time) : IResourceWrapper, ISchedulesChecks, IReportsFrequentFailures, IAbandonable, IObservesLeaseRestored
 {
     /// <summary>How long a failed health check waits for the resource's status, which may give a better reason, or may hang.</summary>
     private static readonly TimeSpan StatusWait = TimeSpan.FromMilliseconds(200);
@@ -32,6 +32,8 @@ internal sealed class HealthCheckedResource(
     private bool _isTransitioning;
     private volatile bool _wasSuspended;
 
+    public IResource Inner => resource;
+
     public TimeSpan? HealthCheckInterval => resource.HealthCheckInterval ?? TimeSpan.FromMilliseconds(settings.EveryMs);
 
     public TimeSpan StartTimeout => IsUnit ? resource.StartTimeout : startTimeout;
@@ -40,25 +42,12 @@ internal sealed class HealthCheckedResource(
 
     public ProcessKey? MainProcess => resource.MainProcess;
 
-    public bool RanBeforeStart => resource.RanBeforeStart;
-
-    public string? AddressConflict => resource.AddressConflict;
-
-    public bool IsStoppingGracefully => resource.IsStoppingGracefully;
-
     public bool HasPrerequisites => resource.HasPrerequisites && check.HasPrerequisites;
 
     public string? FrequentFailures => _isStarting || hold.IsSet ? null : _monitor.Verdict.DescribeFrequentFailures(check.Target);
 
-    public string? WriteFault => resource.WriteFault;
-
-    public bool ResolvesClaims => resource.ResolvesClaims;
-
     /// <summary>systemd answers even if the service hangs, and only its answer tells a restart from a failure.</summary>
-    private bool IsUnit => resource is ServiceResource { IsUnit: true };
-
-    public Task<IReadOnlyList<ResourceClaim>> ResolveClaimsAsync(CancellationToken cancellationToken) =>
-        resource.ResolveClaimsAsync(cancellationToken);
+    private bool IsUnit => resource is SystemdResource;
 
     public async Task StartAsync(CancellationToken cancellationToken)
     {
@@ -121,22 +110,10 @@ internal sealed class HealthCheckedResource(
                 : resource.WaitForNextCheckAsync(resource.HealthCheckInterval ?? Timeout.InfiniteTimeSpan, time, token),
             _verdictChange, cancellationToken);
 
-    public void OnAddressConflict(Action callback) => resource.OnAddressConflict(callback);
-
-    public bool HasYielded => resource.HasYielded;
-
-    public RunFailureKind? Failure => resource.Failure;
-
-    public void OnBackup(Action<string> callback) => resource.OnBackup(callback);
-
-    public void AnnounceAddress() => resource.AnnounceAddress();
-
-    public Task<string> ReadFailureDetailsAsync() => resource.ReadFailureDetailsAsync();
-
     public async Task StopAsync(TimeSpan timeout)
     {
         await DetachAsync();
-        if (_hasFailed) resource.Resume();
+        if (_hasFailed) resource.Find<IContinuesProcesses>()?.Resume();
         _hasFailed = false;
         if (_isHung && settings.KillAfterMs is { } limit) await resource.StopWithinAsync(timeout, TimeSpan.FromMilliseconds(limit));
         else await resource.StopAsync(timeout);
@@ -148,20 +125,12 @@ internal sealed class HealthCheckedResource(
         await resource.AbandonAsync();
     }
 
-    public Task StopUnmanagedAsync(TimeSpan timeout) => resource.StopUnmanagedAsync(timeout);
-
     public void ForceStop() => resource.ForceStop();
-
-    public IReadOnlyList<ControlGroup> FindCgroupsToFreeze() => resource.FindCgroupsToFreeze();
-
-    public bool HasEscapedProcesses() => resource.HasEscapedProcesses();
-
-    public void OnFrozen() => resource.OnFrozen();
 
     public void OnLeaseRestored(long expiryCount)
     {
         _wasSuspended = true;
-        resource.OnLeaseRestored(expiryCount);
+        resource.Find<IObservesLeaseRestored>()?.OnLeaseRestored(expiryCount);
     }
 
     /// <summary>Runs an operation, and cancels it if the interruption completes first.</summary>

@@ -1,6 +1,6 @@
 using Membership.KeeperContract;
 
-namespace Membership.Keeper.Resources;
+namespace Membership.Keeper.Hooks;
 
 /// <summary>The hooks whose latest command on this node has failed. Thread-safe.</summary>
 internal sealed class HookFailures(TimeProvider time)

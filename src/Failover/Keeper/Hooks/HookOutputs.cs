@@ -1,6 +1,7 @@
 using Membership.Keeper.Processes;
+using Membership.Keeper.Resources;
 
-namespace Membership.Keeper.Resources;
+namespace Membership.Keeper.Hooks;
 
 /// <summary>
 /// The output pipe of each hook. It is read for as long as the keeper runs, and reopened by the next keeper, because a command may have

@@ -1,15 +1,17 @@
 using Membership.Keeper.Fencing;
 using Membership.Keeper.Processes;
+using Membership.Keeper.Resources;
 using Membership.KeeperContract;
 using Membership.Linux;
 
-namespace Membership.Keeper.Resources;
+namespace Membership.Keeper.Hooks;
 
 /// <summary>
 /// The <c>hook</c> resource type: runs a command when this node acquires or releases the resources that the hook is colocated with. A
 /// failed command is reported, but does not fail the resource.
 /// </summary>
-internal sealed class HookResource(RunContext run, ChildProcesses children, HookOutputs outputs, HookFailures failures) : IResource
+internal sealed class HookResource(RunContext run, ChildProcesses children, HookOutputs outputs, HookFailures failures)
+    : IResource, IChangesChecks
 {
     /// <summary>The timeout of the <c>started</c> command, and so the longest that dependent resources wait for the hook.</summary>
     private static readonly TimeSpan StartedCommandTimeout = TimeSpan.FromSeconds(30);

@@ -1,7 +1,8 @@
 using Membership.Keeper.Readiness;
+using Membership.Keeper.Resources;
 using Membership.KeeperContract;
 
-namespace Membership.Keeper.Resources;
+namespace Membership.Keeper.Hooks;
 
 /// <summary>The resource type <c>hook</c>.</summary>
 internal sealed class HookType(KeeperServices services) : IResourceType

@@ -1,5 +1,6 @@
 using Membership.Keeper.Processes;
 using Membership.Keeper.Resources;
+using Membership.Keeper.Systemd;
 
 namespace Membership.Keeper.Mounts;
 

@@ -8,7 +8,7 @@ namespace Membership.Keeper.Mounts;
 
 /// <summary>One run of a <c>mount</c> resource.</summary>
 [SuppressMessage("Design", "CA1001", Justification = "The cancellation token source has no timer, so it holds nothing to free.")]
-internal sealed class MountResource : IResource
+internal sealed class MountResource : IResource, IResolvesClaims, IChangesChecks, IReportsWriteFaults, IAbandonable
 {
     private MountSettings _settings;
     private readonly RunContext _run;

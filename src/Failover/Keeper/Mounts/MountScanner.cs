@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Membership.Keeper.Processes;
-using Membership.Keeper.Resources;
+using Membership.Keeper.Scans;
+using Membership.Keeper.Systemd;
 using Membership.Linux;
 
 namespace Membership.Keeper.Mounts;

@@ -1,6 +1,7 @@
 using Membership.Keeper.Processes;
 using Membership.Keeper.Readiness;
 using Membership.Keeper.Resources;
+using Membership.Keeper.Scans;
 using Membership.KeeperContract;
 using Membership.Linux;
 

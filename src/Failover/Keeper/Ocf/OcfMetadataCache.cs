@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Membership.Keeper.Processes;
-using Membership.Keeper.Resources;
+using Membership.Keeper.Scripts;
+using Membership.Keeper.Systemd;
 using Membership.Settings.Agents;
 
 namespace Membership.Keeper.Ocf;

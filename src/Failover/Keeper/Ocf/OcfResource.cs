@@ -11,7 +11,8 @@ namespace Membership.Keeper.Ocf;
 
 /// <summary>One run of a resource that an OCF agent starts, monitors and stops.</summary>
 [SuppressMessage("Design", "CA1001", Justification = "The cancellation token sources have no timer. StopAsync disposes the runner.")]
-internal sealed class OcfResource : IResource
+internal sealed class OcfResource
+    : IResource, IResolvesClaims, ISchedulesChecks, IChangesChecks, IExplainsFailures, IContinuesProcesses, IHasOwnStopTimeout, IAbandonable
 {
     private readonly RunContext _run;
     private OcfSettings _settings;

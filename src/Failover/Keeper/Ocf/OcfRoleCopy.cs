@@ -11,7 +11,8 @@ namespace Membership.Keeper.Ocf;
 /// One run of a copy of an OCF agent with roles. It adds promote, demote and notify, and runs all actions one at a time.
 /// </summary>
 [SuppressMessage("Design", "CA1001", Justification = "The semaphore has no wait handle, and the token source has no timer.")]
-internal sealed class OcfRoleCopy : IResource, IRoleCopy
+internal sealed class OcfRoleCopy
+    : IResource, IRoleCopy, ISchedulesChecks, IChangesChecks, IExplainsFailures, IContinuesProcesses, IHasOwnStopTimeout, IAbandonable
 {
     private readonly RunContext _run;
     private readonly OcfResource _copy;

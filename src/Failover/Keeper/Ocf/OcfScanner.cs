@@ -1,6 +1,6 @@
 using Membership.Keeper.Ocf.Shims;
 using Membership.Keeper.Processes;
-using Membership.Keeper.Resources;
+using Membership.Keeper.Scans;
 using Membership.KeeperContract;
 
 namespace Membership.Keeper.Ocf;

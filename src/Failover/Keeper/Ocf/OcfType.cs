@@ -4,6 +4,7 @@ using Membership.Keeper.Ocf.Shims;
 using Membership.Keeper.Processes;
 using Membership.Keeper.Readiness;
 using Membership.Keeper.Resources;
+using Membership.Keeper.Scans;
 using Membership.KeeperContract;
 using Membership.Settings.Agents;
 

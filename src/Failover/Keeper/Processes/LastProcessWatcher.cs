@@ -1,4 +1,4 @@
-namespace Membership.Keeper.Resources;
+namespace Membership.Keeper.Processes;
 
 /// <summary>Brings a service's next status check forward when its last process exits.</summary>
 internal static class LastProcessWatcher

@@ -1,10 +1,10 @@
-using Membership.Keeper.Processes;
+using Membership.Keeper.Resources;
 using Membership.Linux;
 
-namespace Membership.Keeper.Resources;
+namespace Membership.Keeper.Processes;
 
 /// <summary>The <c>process</c> resource type: a program that stays in the foreground, together with all of its descendants.</summary>
-internal sealed class ProcessResource : IResource
+internal sealed class ProcessResource : IResource, IChangesChecks, IFreezable
 {
     private ProcessSettings _settings;
     private readonly ControlGroup? _cgroup;

@@ -1,8 +1,9 @@
 using Membership.Keeper.Readiness;
+using Membership.Keeper.Resources;
 using Membership.KeeperContract;
 using Membership.Linux;
 
-namespace Membership.Keeper.Resources;
+namespace Membership.Keeper.Processes;
 
 /// <summary>The resource type <c>process</c>.</summary>
 internal sealed class ProcessType(KeeperServices services) : IResourceType

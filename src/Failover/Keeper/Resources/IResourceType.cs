@@ -1,4 +1,5 @@
 using Membership.Keeper.Readiness;
+using Membership.Keeper.Scans;
 using Membership.KeeperContract;
 
 namespace Membership.Keeper.Resources;

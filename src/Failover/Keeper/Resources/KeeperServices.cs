@@ -1,8 +1,11 @@
 using Membership.Keeper.Addresses;
 using Membership.Keeper.Copies;
+using Membership.Keeper.Hooks;
 using Membership.Keeper.Ocf;
 using Membership.Keeper.Processes;
 using Membership.Keeper.Routers;
+using Membership.Keeper.Scans;
+using Membership.Keeper.Systemd;
 using Membership.KeeperContract;
 
 namespace Membership.Keeper.Resources;

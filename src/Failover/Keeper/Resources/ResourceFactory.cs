@@ -32,7 +32,7 @@ internal sealed class ResourceFactory(KeeperServices services, IReadOnlyList<IRe
     public async Task<IResource> ChangeChecksAsync(IResource resource, StoredRun record, HoldFlag hold)
     {
         var plain = resource is HealthCheckedResource former ? await former.DetachAsync() : resource;
-        plain.SetChecks(record.Settings);
+        plain.Find<IChangesChecks>()?.SetChecks(record.Settings);
         var changed = AddHealthCheck(plain, record, hold);
         (changed as HealthCheckedResource)?.Attach();
         return changed;

@@ -13,7 +13,7 @@ internal sealed partial class RunExecutor
     private Task _lastStop = Task.CompletedTask;
     private Task<string>? _failureDetails;
 
-    public bool IsStoppingGracefully => _resource.IsStoppingGracefully;
+    public bool IsStoppingGracefully => _resource.Find<IHasOwnStopTimeout>()?.IsStoppingGracefully == true;
 
     public void BeginStop(StopCause cause, KeeperCommand.SetHold? release)
     {

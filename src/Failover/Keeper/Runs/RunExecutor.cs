@@ -15,6 +15,9 @@ internal sealed partial class RunExecutor(
     Run run, StoredRun record, IResource resource, HoldFlag hold, SupervisorDriver driver, KeeperServices services)
     : IRunEffects
 {
+    private readonly IResolvesClaims? _claims = resource.Find<IResolvesClaims>();
+    private readonly IHoldsAddress? _address = resource.Find<IHoldsAddress>();
+    private readonly IFreezable? _freezable = resource.Find<IFreezable>();
     private readonly CancellationTokenSource _cancelled = new();
     private readonly CancellationTokenSource _killed = new();
     private volatile StoredRun _facts = record;   // only the action in progress replaces it
@@ -38,7 +41,7 @@ internal sealed partial class RunExecutor(
     /// <summary>Returns the resource with the checks of a record.</summary>
     public required Func<IResource, StoredRun, Task<IResource>> ChangeChecks { get; init; }
 
-    public bool ResolvesClaims { get; } = resource.ResolvesClaims;
+    public bool ResolvesClaims { get; } = resource.Find<IResolvesClaims>()?.ResolvesClaims == true;
 
     public TimeSpan StartTimeout => _resource.StartTimeout;
 
@@ -60,21 +63,22 @@ internal sealed partial class RunExecutor(
 
     public IEnumerable<ScanWarning> ListWarnings()
     {
-        if (_resource.AddressConflict is { } conflict) yield return new ScanWarning(run.Record.Name, "claimed", conflict, "");
-        if (_isHealthy && _resource.WriteFault is { } fault) yield return new ScanWarning(run.Record.Name, "writes-fail", fault, "");
-        if (run.Record.State is RunState.Running && _resource.FrequentFailures is { } failures)
+        if (_address?.AddressConflict is { } conflict) yield return new ScanWarning(run.Record.Name, "claimed", conflict, "");
+        if (_isHealthy && _resource.Find<IReportsWriteFaults>()?.WriteFault is { } fault)
+            yield return new ScanWarning(run.Record.Name, "writes-fail", fault, "");
+        if (run.Record.State is RunState.Running && _resource.Find<IReportsFrequentFailures>()?.FrequentFailures is { } failures)
             yield return new ScanWarning(run.Record.Name, "checks-fail", HideSecrets(failures), "");
     }
 
     public void AnnounceAddress()
     {
-        if (!run.IsStopRequested) _resource.AnnounceAddress();
+        if (!run.IsStopRequested) _address?.AnnounceAddress();
     }
 
     public void BeginResolveClaims() => Launch(() => PerformAsync(RunFailureKind.ClaimsUnresolved, async () =>
     {
         _areClaimsResolved = true;
-        return new RunEvent.ClaimsResolved(await _resource.ResolveClaimsAsync(_killed.Token));
+        return await ResolveClaimsAsync(_killed.Token);
     }));
 
     public void BeginStart() => driver.Enqueue(() => Launch(async () =>
@@ -96,7 +100,7 @@ internal sealed partial class RunExecutor(
     public void BeginVerifyFreeze() => Task.Run(() =>
     {
         lock (services.Lease.Gate) SecureFreeze();
-        Report(new RunEvent.FreezeVerified(_resource.HasEscapedProcesses()));
+        Report(new RunEvent.FreezeVerified(_freezable?.HasEscapedProcesses() == true));
     }).StopProcessOnFailure("suspending resources");
 
     public void EndWait() => _waitEnd?.TrySetResult();
@@ -129,7 +133,8 @@ internal sealed partial class RunExecutor(
 
     public void Resume(long expiryCount)
     {
-        _resource.OnLeaseRestored(expiryCount);   // first, because an adapter may watch until then that its cgroups stay frozen
+        // First, because an adapter may watch until then that its cgroups stay frozen.
+        _resource.Find<IObservesLeaseRestored>()?.OnLeaseRestored(expiryCount);
         LeaveSharedCgroupsFrozen();
         SignalFrozen(ProcessCalls.SignalContinue);
         Thaw();
@@ -150,7 +155,7 @@ internal sealed partial class RunExecutor(
 
     private async Task<RunEvent> StartAsync(bool isAdopted)
     {
-        _resource.OnBackup(reason => Report(new RunEvent.WaitsAsBackup(HideSecrets(reason))));
+        _address?.OnBackup(reason => Report(new RunEvent.WaitsAsBackup(HideSecrets(reason))));
         if (isAdopted) _resource.Adopt(_facts.Trace);
         else
         {
@@ -158,14 +163,18 @@ internal sealed partial class RunExecutor(
             await _resource.StartAsync(_cancelled.Token);
         }
 
-        _facts = _facts with { Trace = _resource.MainProcess, RanBeforeStart = _resource.RanBeforeStart };
+        var ranBeforeStart = _resource.Find<IMayRunBeforeStart>()?.RanBeforeStart == true;
+        _facts = _facts with { Trace = _resource.MainProcess, RanBeforeStart = ranBeforeStart };
         if (ResolvesClaims && !_areClaimsResolved) ReportClaimsAsync().LogOnFailure($"resolving the claims of {run.Record.Name}");
         if (_facts.CgroupsToFreeze is null) _ = RecordCgroupsToFreeze();   // An adopted unit is known only after its first check.
         await ApplyNewChecksAsync();
         return new RunEvent.Started(HasHealthCheck: _resource.HealthCheckInterval is not null);
     }
 
-    private async Task ReportClaimsAsync() => Report(new RunEvent.ClaimsResolved(await _resource.ResolveClaimsAsync(_cancelled.Token)));
+    private async Task ReportClaimsAsync() => Report(await ResolveClaimsAsync(_cancelled.Token));
+
+    private async Task<RunEvent> ResolveClaimsAsync(CancellationToken cancellationToken) =>
+        new RunEvent.ClaimsResolved(_claims is null ? [] : await _claims.ResolveClaimsAsync(cancellationToken));
 
     private async Task<RunEvent> WaitForCheckAsync(TimeSpan? limit, Task end)
     {
@@ -220,7 +229,7 @@ internal sealed partial class RunExecutor(
         }
         catch (ResourceException e)
         {
-            result = new RunEvent.ActionFailed(_resource.Failure ?? failure, HideSecrets(e.Message));
+            result = new RunEvent.ActionFailed(_address?.Failure ?? failure, HideSecrets(e.Message));
         }
         catch (Exception e)
         {
@@ -236,13 +245,14 @@ internal sealed partial class RunExecutor(
     private async Task ReportExitAsync()
     {
         if (!_resource.Ended.IsCompleted || _cancelled.IsCancellationRequested) return;
-        Report(new RunEvent.Exited(HideSecrets(await _resource.Ended), _resource.HasYielded, _resource.Failure ?? RunFailureKind.Exited));
+        var reason = HideSecrets(await _resource.Ended);
+        Report(new RunEvent.Exited(reason, _address?.HasYielded == true, _address?.Failure ?? RunFailureKind.Exited));
     }
 
     /// <summary>Returns true if the cgroups have changed.</summary>
     private bool RecordCgroupsToFreeze()
     {
-        List<string> paths = [.. _resource.FindCgroupsToFreeze().Select(static group => group.Path)];
+        List<string> paths = [.. _freezable?.FindCgroupsToFreeze().Select(static group => group.Path) ?? []];
         if (paths.SequenceEqual(_facts.CgroupsToFreeze ?? []) || driver.Query(_ => run.IsSuspended)) return false;
         _facts = _facts with { CgroupsToFreeze = paths };
         return true;
@@ -253,7 +263,7 @@ internal sealed partial class RunExecutor(
     {
         if (!IsFrozen) return;
         SignalFrozen(ProcessCalls.SignalStop);
-        _resource.OnFrozen();
+        _resource.Find<IObservesFreeze>()?.OnFrozen();
     }
 
     /// <summary>Only the last run that has frozen a cgroup thaws it. The others would take an earlier thaw for a foreign one.</summary>

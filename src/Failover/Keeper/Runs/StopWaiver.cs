@@ -1,5 +1,5 @@
 using Membership.Keeper.Processes;
-using Membership.Keeper.Resources;
+using Membership.Keeper.Scans;
 using Membership.KeeperContract;
 
 namespace Membership.Keeper.Runs;

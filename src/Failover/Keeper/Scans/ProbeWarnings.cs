@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using Membership.KeeperContract;
 
-namespace Membership.Keeper.Resources;
+namespace Membership.Keeper.Scans;
 
 /// <summary>The reasons why probes cannot tell whether their resources are running. Thread-safe.</summary>
 internal sealed class ProbeWarnings(KeeperLog log)

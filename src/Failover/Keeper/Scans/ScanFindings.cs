@@ -1,6 +1,6 @@
 using Membership.KeeperContract;
 
-namespace Membership.Keeper.Resources;
+namespace Membership.Keeper.Scans;
 
 /// <summary>The result of a scan for one resource.</summary>
 internal enum ScannedState

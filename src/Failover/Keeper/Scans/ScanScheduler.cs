@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 
-namespace Membership.Keeper.Resources;
+namespace Membership.Keeper.Scans;
 
 /// <summary>Runs the status programs of a scan, a few at a time and within the scan's time limit. Runs one scan at a time.</summary>
 internal sealed class ScanScheduler(TimeProvider time)

@@ -1,6 +1,6 @@
 using Membership.KeeperContract;
 
-namespace Membership.Keeper.Resources;
+namespace Membership.Keeper.Scans;
 
 /// <summary>Parses the settings of the resources in a scan.</summary>
 internal static class ScanTargets

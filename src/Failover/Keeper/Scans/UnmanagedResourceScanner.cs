@@ -1,6 +1,7 @@
+using Membership.Keeper.Resources;
 using Membership.KeeperContract;
 
-namespace Membership.Keeper.Resources;
+namespace Membership.Keeper.Scans;
 
 /// <summary>
 /// Finds resources that run on this node although the cluster did not start them: started at boot, by hand, or by a socket or timer, or

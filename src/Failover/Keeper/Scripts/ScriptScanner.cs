@@ -1,6 +1,9 @@
 using Membership.Keeper.Processes;
+using Membership.Keeper.Scans;
+using Membership.Keeper.Services;
+using Membership.Keeper.Systemd;
 
-namespace Membership.Keeper.Resources;
+namespace Membership.Keeper.Scripts;
 
 /// <summary>Runs the status action of scripts that the keeper does not hold. Runs one scan at a time.</summary>
 /// <param name="directory">The keeper's runtime directory.</param>

@@ -1,7 +1,9 @@
 using System.Text.RegularExpressions;
 using Membership.Keeper.Processes;
+using Membership.Keeper.Services;
+using Membership.Keeper.Systemd;
 
-namespace Membership.Keeper.Resources;
+namespace Membership.Keeper.Scripts;
 
 /// <summary>A service controlled by a script: an init.d script, or a resource script written for heartbeat.</summary>
 internal sealed partial class ScriptService(ScriptSettings settings) : IServiceCommands
@@ -51,8 +53,6 @@ internal sealed partial class ScriptService(ScriptSettings settings) : IServiceC
         SystemdService.IsHostBooted && FindScript() is var script && InitDirectories.Contains(Path.GetDirectoryName(script))
             ? GetUnitName(script)
             : null;
-
-    public bool HasReliableStatus => false;
 
     public bool IsInstalled =>
         settings.Script[0] == '/'

@@ -1,7 +1,9 @@
 using Membership.Keeper.Readiness;
+using Membership.Keeper.Resources;
+using Membership.Keeper.Scans;
 using Membership.KeeperContract;
 
-namespace Membership.Keeper.Resources;
+namespace Membership.Keeper.Scripts;
 
 /// <summary>The resource type <c>script</c>.</summary>
 internal sealed class ScriptType(KeeperServices services) : IResourceType
@@ -14,7 +16,7 @@ internal sealed class ScriptType(KeeperServices services) : IResourceType
     {
         var settings = ScriptSettings.Parse(run.Record.Settings);
         services.Units.Add(this, ScriptService.GetUnitName(settings.Script));
-        var service = new ServiceResource(new ScriptService(settings), settings, run, services);
+        var service = new ScriptResource(new ScriptService(settings), settings, run, services);
         return settings.IsMonitored
             ? service
             : new UnmonitoredResource(service, run.Record.State is RunState.Starting && settings.Health is null);

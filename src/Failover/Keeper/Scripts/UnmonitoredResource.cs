@@ -1,14 +1,18 @@
+using Membership.Keeper.Resources;
 using Membership.Linux;
 
-namespace Membership.Keeper.Resources;
+namespace Membership.Keeper.Scripts;
 
 /// <summary>
 /// Wraps a service configured with <c>monitor: false</c>. It counts as running from a successful start until its stop, with no health
 /// checks in between.
 /// </summary>
 /// <param name="isStartUnfinished">Whether no keeper has seen the start succeed. This matters only when the resource is adopted.</param>
-internal sealed class UnmonitoredResource(IResource service, bool isStartUnfinished) : IResource
+internal sealed class UnmonitoredResource(IResource service, bool isStartUnfinished)
+    : IResourceWrapper, ISchedulesChecks, IHasOwnStopTimeout
 {
+    public IResource Inner => service;
+
     public TimeSpan? HealthCheckInterval => null;
 
     public TimeSpan StartTimeout => service.StartTimeout;
@@ -17,7 +21,7 @@ internal sealed class UnmonitoredResource(IResource service, bool isStartUnfinis
 
     public ProcessKey? MainProcess => service.MainProcess;
 
-    public bool RanBeforeStart => service.RanBeforeStart;
+    public bool IsStoppingGracefully => false;   // A script has no stop timeout of its own.
 
     public bool HasPrerequisites => service.HasPrerequisites;
 
@@ -35,13 +39,11 @@ internal sealed class UnmonitoredResource(IResource service, bool isStartUnfinis
 
     public Task<HealthCheckResult> CheckHealthAsync(CancellationToken cancellationToken) => Task.FromResult(HealthCheckResult.Healthy);
 
-    public void Resume() => service.Resume();
-
-    public void SetChecks(string json) => service.SetChecks(json);
+    /// <summary>The exit of the service's last process is no reason for a check either.</summary>
+    public Task WaitForNextCheckAsync(TimeSpan interval, TimeProvider time, CancellationToken cancellationToken) =>
+        Task.Delay(interval, time, cancellationToken);
 
     public Task StopAsync(TimeSpan timeout) => service.StopAsync(timeout);
-
-    public Task AbandonAsync() => service.AbandonAsync();
 
     public void ForceStop() => service.ForceStop();
 }

@@ -1,6 +1,6 @@
 using Membership.Keeper.Processes;
 
-namespace Membership.Keeper.Resources;
+namespace Membership.Keeper.Services;
 
 /// <summary>The state of a systemd unit or script service.</summary>
 internal enum ServiceState
@@ -50,14 +50,8 @@ internal interface IServiceCommands
     /// <summary>The systemd unit that may be running the service, whoever started it. Null if there can be none.</summary>
     string? Unit { get; }
 
-    /// <summary>Whether a "stopped" status right after the start is final. If false, the service may still be coming up.</summary>
-    bool HasReliableStatus { get; }
-
     /// <summary>Whether the program that starts the service exists on this node.</summary>
     bool IsInstalled { get; }
-
-    /// <summary>Environment variables in addition to those that every program gets.</summary>
-    IReadOnlyDictionary<string, string>? Environment { get; }
 
     /// <summary>Parses the exit status and output of the <see cref="StatusCommand"/> command.</summary>
     ServiceStatus ParseStatus(ExitStatus exitStatus, string text);

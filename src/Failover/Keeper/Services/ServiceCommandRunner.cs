@@ -1,8 +1,9 @@
 using System.Diagnostics.CodeAnalysis;
 using Membership.Keeper.Processes;
+using Membership.Keeper.Resources;
 using Membership.Linux;
 
-namespace Membership.Keeper.Resources;
+namespace Membership.Keeper.Services;
 
 /// <summary>Runs the commands of one service in its cgroup and environment, and owns their output pipes.</summary>
 /// <param name="forceStop">Cancelled when the lease has expired.</param>

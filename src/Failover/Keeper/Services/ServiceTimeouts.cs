@@ -1,4 +1,6 @@
-namespace Membership.Keeper.Resources;
+using Membership.Keeper.Systemd;
+
+namespace Membership.Keeper.Services;
 
 /// <summary>A service's timeouts: the configured ones, or else the longer of the cluster's default and its units' own.</summary>
 internal sealed class ServiceTimeouts(IServiceTimeouts settings, UnitSet units, ServiceCommandRunner commands)

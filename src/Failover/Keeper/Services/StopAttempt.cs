@@ -1,6 +1,6 @@
 using Membership.Keeper.Processes;
 
-namespace Membership.Keeper.Resources;
+namespace Membership.Keeper.Services;
 
 /// <summary>One run of a service's stop command.</summary>
 /// <param name="Exit">The exit status of the stop command.</param>

@@ -1,6 +1,6 @@
 using Membership.KeeperContract;
 
-namespace Membership.Keeper.Resources;
+namespace Membership.Keeper.Systemd;
 
 /// <summary>Looks for a unit that runs while the others of its set are frozen, because it started after the last check.</summary>
 /// <param name="onRunningUnit">Forces the service to stop.</param>

@@ -1,6 +1,7 @@
+using Membership.Keeper.Resources;
 using Membership.KeeperContract;
 
-namespace Membership.Keeper.Resources;
+namespace Membership.Keeper.Systemd;
 
 /// <summary>The units of the daemon, the keeper and this node's resources. None joins another resource's <see cref="UnitSet"/>.</summary>
 /// <remarks>Thread-safe.</remarks>

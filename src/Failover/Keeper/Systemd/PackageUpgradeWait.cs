@@ -1,6 +1,8 @@
+using Membership.Keeper.Resources;
+using Membership.Keeper.Services;
 using Membership.Linux;
 
-namespace Membership.Keeper.Resources;
+namespace Membership.Keeper.Systemd;
 
 /// <summary>Waits for a package upgrade that has stopped a managed unit.</summary>
 /// <remarks>

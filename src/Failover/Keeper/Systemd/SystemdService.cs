@@ -1,7 +1,8 @@
 using System.Globalization;
 using Membership.Keeper.Processes;
+using Membership.Keeper.Services;
 
-namespace Membership.Keeper.Resources;
+namespace Membership.Keeper.Systemd;
 
 /// <summary>A service that is a systemd unit, controlled through systemctl.</summary>
 internal sealed class SystemdService(SystemdSettings settings) : IServiceCommands
@@ -29,10 +30,6 @@ internal sealed class SystemdService(SystemdSettings settings) : IServiceCommand
     public IReadOnlyList<string> StatusCommand => [SystemctlPath, "show", StatusProperties, "--", settings.Unit, .. PartOfUnits];
 
     public string Unit => settings.Unit;
-
-    public IReadOnlyDictionary<string, string>? Environment => null;
-
-    public bool HasReliableStatus => true;
 
     public bool IsInstalled => true;   // If the unit is missing, systemctl reports that.
 

@@ -1,7 +1,9 @@
 using Membership.Keeper.Readiness;
+using Membership.Keeper.Resources;
+using Membership.Keeper.Scans;
 using Membership.KeeperContract;
 
-namespace Membership.Keeper.Resources;
+namespace Membership.Keeper.Systemd;
 
 /// <summary>The resource type <c>systemd</c>. It also keeps the drop-ins of the cluster's units up to date.</summary>
 internal sealed class SystemdType(KeeperServices services) : IResourceType
@@ -19,12 +21,7 @@ internal sealed class SystemdType(KeeperServices services) : IResourceType
     {
         var settings = SystemdSettings.Parse(run.Record.Settings);
         services.Units.Add(this, settings.Unit);
-        return new ServiceResource(new SystemdService(settings), settings, run, services)
-        {
-            Journal = new UnitJournal(
-                settings.Unit, run.Record.State is RunState.Starting ? run.Time.GetUtcNow() : null, services.Children,
-                () => run.OpenCommandOutput("journal"), run.Time),
-        };
+        return new SystemdResource(settings, run, services);
     }
 
     public async Task<IReadOnlyDictionary<string, ScannedState>> ScanAsync(IReadOnlyList<KeeperCommand.AddScanTarget> targets)

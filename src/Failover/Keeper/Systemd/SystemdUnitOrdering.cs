@@ -1,4 +1,4 @@
-namespace Membership.Keeper.Resources;
+namespace Membership.Keeper.Systemd;
 
 /// <summary>
 /// The systemd ordering dependencies of a set of units, used to find which of them start after a given unit, directly or transitively.

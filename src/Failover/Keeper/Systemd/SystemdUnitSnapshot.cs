@@ -1,7 +1,7 @@
 using System.Globalization;
 using Membership.Linux;
 
-namespace Membership.Keeper.Resources;
+namespace Membership.Keeper.Systemd;
 
 /// <summary>
 /// A snapshot of a systemd unit's properties, used to decide where its workload runs and whether a stop has provably ended it.

@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 using Membership.Keeper.Processes;
 using Membership.KeeperContract;
 
-namespace Membership.Keeper.Resources;
+namespace Membership.Keeper.Systemd;
 
 /// <summary>
 /// Writes runtime systemd drop-ins, valid until the next boot, for the cluster's units. They disable systemd's own restarts, raise its

@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
 
-namespace Membership.Keeper.Resources;
+namespace Membership.Keeper.Systemd;
 
 /// <summary>One <c>Exec*=</c> line of a unit and the result of its last run.</summary>
 /// <param name="Line">The program and its arguments, without quotes.</param>

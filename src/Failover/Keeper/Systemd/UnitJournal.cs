@@ -1,7 +1,7 @@
 using System.Globalization;
 using Membership.Keeper.Processes;
 
-namespace Membership.Keeper.Resources;
+namespace Membership.Keeper.Systemd;
 
 /// <summary>Reads the last journal lines of a failed systemd unit, within a fixed time and length.</summary>
 /// <param name="since">The start of this run, before which lines are ignored. Null if it is unknown.</param>

@@ -1,4 +1,4 @@
-namespace Membership.Keeper.Resources;
+namespace Membership.Keeper.Systemd;
 
 /// <summary>
 /// Parses <c>systemctl show</c> output for several units: NAME=VALUE lines, with a blank line between units, in the order requested.

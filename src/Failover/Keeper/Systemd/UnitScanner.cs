@@ -1,9 +1,10 @@
 using System.Collections.Concurrent;
 using Membership.Keeper.Processes;
+using Membership.Keeper.Scans;
 using Membership.KeeperContract;
 using UnitValues = System.Collections.Generic.IReadOnlyDictionary<string, string>;
 
-namespace Membership.Keeper.Resources;
+namespace Membership.Keeper.Systemd;
 
 /// <summary>Asks systemd whether units are running, and whether the host can start them by itself. Runs one scan at a time.</summary>
 /// <param name="directory">The keeper's runtime directory.</param>

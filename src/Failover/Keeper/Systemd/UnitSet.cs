@@ -1,6 +1,7 @@
+using Membership.Keeper.Services;
 using Membership.Linux;
 
-namespace Membership.Keeper.Resources;
+namespace Membership.Keeper.Systemd;
 
 /// <summary>
 /// A resource's systemd unit and all units that systemd stops with it. They are frozen, killed and confirmed stopped together.

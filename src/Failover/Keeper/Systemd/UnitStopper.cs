@@ -1,8 +1,9 @@
 using Membership.Keeper.Processes;
+using Membership.Keeper.Services;
 using Membership.KeeperContract;
 using Membership.Linux;
 
-namespace Membership.Keeper.Resources;
+namespace Membership.Keeper.Systemd;
 
 /// <summary>
 /// Force-stops the systemd units of one resource without skipping their stop commands, and verifies that they have stopped.

@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace Membership.Keeper.Resources;
+namespace Membership.Keeper.Systemd;
 
 /// <summary>
 /// A start timeout and a stop timeout, each null if there is none. The unit and the cluster both have such a pair, and neither may cut
