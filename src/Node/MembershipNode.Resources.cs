@@ -64,7 +64,7 @@ public sealed partial class MembershipNode
         EndInput();
     }
 
-    /// <summary>Reports the result of <see cref="IKeeperLink.RunActivityProbe"/>.</summary>
+    /// <summary>Reports the result of <see cref="KeeperCommand.Scan"/>.</summary>
     public void OnActivityProbeResult(Instant now, ActivityProbeResult result, INodeEffects effects)
     {
         BeginInput(now, effects);
@@ -235,7 +235,7 @@ public sealed partial class MembershipNode
     }
 
     /// <summary>
-    /// Reports the result of <see cref="IKeeperLink.RunFenceOrder"/>. It comes from the keeper, or from the host if the keeper does
+    /// Reports the result of <see cref="KeeperCommand.FenceOrder"/>. It comes from the keeper, or from the host if the keeper does
     /// not respond.
     /// </summary>
     public void OnPower(Instant now, ulong number, PowerStatus answer, string reason, INodeEffects effects)

@@ -288,13 +288,7 @@ internal sealed class TestNode(TestClusterEnvironment world, NodeTable table, in
 
     void IKeeperLink.Send(KeeperCommand command) => Consumers?.HandleCommand(command);
 
-    // Only consumers run here. They have no copies, cannot be probed, and are known from the start.
-    void IKeeperLink.OrderCopy(string name, ulong startNumber, ulong number, CopyOrder order) { }
-
-    void IKeeperLink.RunActivityProbe(ActivityProbe probe) { }
-
-    void IKeeperLink.RunFenceOrder(FenceOrder order) { }
-
+    // Only consumers run here, and they are known from the start.
     void IKeeperLink.KeeperKnown() { }
 
     void INodeObserver.LeaseRenewed(Instant until) => Consumers?.LeaseExpiry = until;

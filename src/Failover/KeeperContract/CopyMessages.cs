@@ -50,6 +50,9 @@ public enum CopyAction
 /// <summary>The copy on a node, with the identity of its content.</summary>
 public sealed record CopyReference(uint Node, ulong Identity);
 
+/// <summary>One list of nodes for a <c>notify</c> action, such as <c>active</c> or <c>promoted</c>.</summary>
+public sealed record NotifiedNodeList(string Name, IReadOnlyList<ushort> Nodes);
+
 /// <summary>The secondaries for which a primary waits.</summary>
 /// <param name="MayAcknowledgeAlone">If false and there are no secondaries, commits wait until there is one.</param>
 public sealed record CopyWaitSet(IReadOnlyList<CopyReference> Copies, bool MayAcknowledgeAlone);

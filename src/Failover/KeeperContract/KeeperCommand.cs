@@ -42,12 +42,13 @@ public abstract record KeeperCommand
     {
     }
 
-    /// <summary>Returns the command, tied to the present lease if it lets a resource run.</summary>
+    /// <summary>Returns the command, tied to the present lease if it lets a resource run or operates a fence device.</summary>
     /// <param name="expiryCount">The count in the lease page.</param>
-    /// <param name="isExpired">A start then belongs to the next lease, because the page counts an expiry only at the renewal.</param>
+    /// <param name="isExpired">The command then belongs to the next lease, because the page counts an expiry at the renewal.</param>
     public KeeperCommand BindToLease(long expiryCount, bool isExpired) => this switch
     {
         Start start => start with { Breaks = expiryCount + (isExpired ? 1 : 0) },
+        FenceOrder { Action: not FenceAction.QueryStatus } order => order with { Breaks = expiryCount + (isExpired ? 1 : 0) },
         Resume resume => resume with { Breaks = expiryCount },
         _ => this,
     };
@@ -275,6 +276,18 @@ public abstract record KeeperCommand
         bool Hurries = false) : KeeperCommand;
 
     /// <summary>
+    /// The placement core's request to operate a node's fence devices. It is never serialized: the daemon, which knows the devices and the
+    /// clock, sends a <see cref="Fence"/> in its place.
+    /// </summary>
+    /// <param name="Number">Identifies the order.</param>
+    /// <param name="Node">The id of the target.</param>
+    /// <param name="Within">The time after which the action must have ended, even if a process was frozen meanwhile.</param>
+    /// <param name="IsUrgent">A failover waits for this status query; see <see cref="Fence.Hurries"/>.</param>
+    /// <param name="Breaks">As in <see cref="Fence"/>. A status query needs no lease, so a node that may not fence can send one.</param>
+    public sealed record FenceOrder(ulong Number, ushort Node, FenceAction Action, TimeSpan Within, bool IsUrgent, long? Breaks = null)
+        : KeeperCommand;
+
+    /// <summary>
     /// Arms a watchdog, or disarms the current one. The response is <see cref="KeeperEvent.WatchdogStatus"/>, which is sent again if the
     /// status changes.
     /// </summary>
@@ -319,7 +332,12 @@ public abstract record KeeperCommand
         CopyReference? Copy = null,
         ulong Branch = 0,
         CopyWaitSet? WaitSet = null,
-        IReadOnlyDictionary<string, string>? Notification = null) : KeeperCommand;
+        IReadOnlyDictionary<string, string>? Notification = null) : KeeperCommand
+    {
+        /// <summary>The lists that the daemon, which knows the nodes' names, adds to <see cref="Notification"/>.</summary>
+        [JsonIgnore]
+        public IReadOnlyList<NotifiedNodeList> NotifiedNodes { get; init; } = [];
+    }
 
     /// <summary>The response to <see cref="KeeperEvent.AttributeRequest"/>.</summary>
     /// <param name="Value">The attribute's durable value, or null if it has none.</param>

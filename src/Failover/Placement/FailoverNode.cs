@@ -276,7 +276,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
     /// <summary>Reports the keeper's latest observation of a local copy of a resource with roles.</summary>
     public void OnCopyStatus(CopyStatus status) => _copies.OnStatus(status);
 
-    /// <summary>Reports the result of <see cref="IKeeperLink.RunActivityProbe"/>.</summary>
+    /// <summary>Reports the result of <see cref="KeeperCommand.Scan"/>.</summary>
     public void OnActivityProbeResult(Instant now, ActivityProbeResult result, IFailoverEffects effects) =>
         _prober.OnResult(now, result, effects);
 

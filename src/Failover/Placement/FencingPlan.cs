@@ -25,22 +25,6 @@ public sealed record FenceTarget(NodeId Node, TimeSpan OffWithin, bool StaysOff)
     public string Devices { get; init; } = "";
 }
 
-/// <summary>
-/// An order for the local keeper to operate another node's fence devices. The host must answer it exactly once, through
-/// <see cref="FailoverNode.OnFenceResult"/>.
-/// </summary>
-/// <param name="Number">Identifies the order.</param>
-/// <param name="Node">The target.</param>
-/// <param name="Action">The action to perform.</param>
-/// <param name="Within">The time after which the action must have ended, even if a process was frozen meanwhile.</param>
-public sealed record FenceOrder(ulong Number, NodeId Node, FenceAction Action, TimeSpan Within)
-{
-    /// <summary>
-    /// A failover waits for this status query, so one level that reports "on" is enough and slower levels are not awaited.
-    /// </summary>
-    public bool IsUrgent { get; init; }
-}
-
 /// <summary>A member's ability to fence another node.</summary>
 /// <param name="Node">The target.</param>
 /// <param name="MayFence">

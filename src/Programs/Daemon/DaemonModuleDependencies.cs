@@ -2,12 +2,12 @@ using Membership.Configuration;
 using Membership.Daemon.Access;
 using Membership.Daemon.Groups;
 using Membership.Daemon.History;
+using Membership.Daemon.Keeper;
 using Membership.Daemon.Locks;
 using Membership.Daemon.Metrics;
 using Membership.Daemon.Nodes;
 using Membership.Daemon.Problems;
 using Membership.Daemon.Reconfiguration;
-using Membership.Daemon.Resources;
 using Membership.Daemon.Views;
 using Membership.Daemon.Witness.Client;
 using Membership.Failover;
@@ -41,7 +41,7 @@ internal sealed record DaemonModuleDependencies
 
     public required LockEventRouter LockEventRouter { get; init; }
 
-    public required ResourceOutputRouter ResourceFeed { get; init; }
+    public required LocalKeeper Keeper { get; init; }
 
     public required string KeeperDirectory { get; init; }
 

@@ -6,6 +6,7 @@ using Membership.Daemon.Distribution;
 using Membership.Daemon.Fencing;
 using Membership.Daemon.Groups;
 using Membership.Daemon.History;
+using Membership.Daemon.Keeper;
 using Membership.Daemon.Locks;
 using Membership.Daemon.Metrics;
 using Membership.Daemon.Nodes;
@@ -42,10 +43,10 @@ internal sealed class DaemonModules
     public DaemonModules(DaemonModuleDependencies parts, FastPathListener? fastPath, CancellationToken leaving)
     {
         _parts = parts;
-        var (node, records, resources) = (parts.DaemonContext, parts.RingRecords, parts.ResourceFeed);
+        var (node, records, keeper) = (parts.DaemonContext, parts.RingRecords, parts.Keeper);
         var slowClients = new SlowClientLog(Logger, TimeProvider.System);
-        var keeper = new KeeperActivation(
-            RingHost, StartupConfiguration, CurrentConfiguration, resources, parts.OpenKeeperDirectory, CreateKeeperSession);
+        var activation = new KeeperActivation(
+            RingHost, StartupConfiguration, CurrentConfiguration, keeper, parts.OpenKeeperDirectory, CreateKeeperSession);
         var keys = new KeyRequests(node, records.Distribution);
         CommittedFilesLoop? committedFiles = null;   // needs the reloader, and is set before the first reload
         var reload = new ConfigurationReloader(RingHost, StartupConfiguration, Self.Name, parts.Keys, CurrentConfiguration, reloaded =>
@@ -54,7 +55,7 @@ internal sealed class DaemonModules
             if (reloaded.Installed is not null) committedFiles?.SaveKeys();
             if (reloaded.LastValidFile is { } file) parts.Access.ApplyReloadedFile(file);
         })
-        { Keeper = keeper, OfferKey = keys.OfferAsync, Source = parts.ConfigurationSource };
+        { Keeper = activation, OfferKey = keys.OfferAsync, Source = parts.ConfigurationSource };
         committedFiles = new CommittedFilesLoop(node, parts.ConfigurationSource, reload, TimeProvider.System);
         parts.Witness.GetLoadedKeys = () => reload.Keys;
         var store = new BundleStore(node.StateDirectory);
@@ -64,12 +65,12 @@ internal sealed class DaemonModules
         var problems = CreateProblemMonitor(reload, edits, logins, disk);
         _membership = CreateMembershipApi(problems, slowClients, leaving);
         _groups = CreateGroupApi(slowClients, fastPath, leaving);
-        var operations = new ResourceOperationSubmitter(RingHost, resources, TimeProvider.System);
+        var operations = new ResourceOperationSubmitter(RingHost, records.Resources, records.Operations, TimeProvider.System);
         var stopGuards = new StopGuards(TimeProvider.System);
-        var whatIf = new WhatIfApi(node, resources);
+        var whatIf = new WhatIfApi(node, records.Resources);
         var history = new HistoryModule(parts.HistoryRecorder, parts.HistoryFile, ReadDecisionLogAsync);
 
-        Resources = new ResourceModule(node, StartupConfiguration, resources, operations, keeper, () => reload.LastValidFile);
+        Keeper = new KeeperModule(node, StartupConfiguration, keeper, records.Resources, activation);
         TelemetrySource = CreateTelemetrySource(problems);
         WebPageRequestHandler = CreateWebPage(whatIf, history, leaving);
         All =
@@ -77,8 +78,9 @@ internal sealed class DaemonModules
             new LockModule(
                 node, parts.LockEventRouter, new LockSessionNameSigner(() => reload.Keys),
                 new LockLeasePolicy(() => reload.LastValidFile.Api.LockLeaseMax, parts.CommandLine.IsDevelopment), fastPath),
-            Resources,
-            new FencingModule(node, resources, operations),
+            Keeper,
+            new ResourceModule(node, records.Resources, operations, () => keeper.Link.Consumers, () => reload.LastValidFile),
+            new FencingModule(node, records.Resources, keeper.Fencing, operations),
             new CheckpointApi(RingHost, node.QuorumFormatter, TimeProvider.System),
             _membership,
             new QuorumApi(RingHost, records.QuorumStates, node.QuorumFormatter, Incarnation),
@@ -90,7 +92,7 @@ internal sealed class DaemonModules
             committedFiles,
             new AdminApi(
                 RingHost, CurrentConfiguration, records, node.QuorumFormatter, reload, stopGuards,
-                () => resources.StateHistory.Current?.State,
+                () => records.Resources.Current?.State,
                 () => parts.RequestStop("an operator's request"), parts.Access.AccessControl.DescribeCaller, TimeProvider.System),
             new NodeApi(Self.Id, RingHost, CurrentConfiguration, stopGuards, () => reload.LastValidFile.NodeOrder),
             parts.BridgeTie,
@@ -112,7 +114,7 @@ internal sealed class DaemonModules
     /// <summary>All modules except telemetry, in the order in which they release what they hold at shutdown.</summary>
     public IReadOnlyList<IDaemonModule> All { get; }
 
-    public ResourceModule Resources { get; }
+    public KeeperModule Keeper { get; }
 
     /// <summary>The source of metrics and health checks.</summary>
     public TelemetrySource TelemetrySource { get; }
@@ -191,8 +193,8 @@ internal sealed class DaemonModules
         _parts.Problems.ShareLogins(_parts.Access.AccessControl.Logins);
         var inspector = new HostInspector(StartupConfiguration.FilePath, node.StateDirectory, TimeProvider.System);
         var facts = new ProblemFactsCollector(
-            Self, CurrentConfiguration, ring, records.QuorumStates, _parts.ResourceFeed, SampleProcess, inspector, node.QuorumFormatter,
-            _parts.Problems, reload, _parts.CommandLine.AllowFaultInjection)
+            Self, CurrentConfiguration, ring, records.QuorumStates, records.Resources, _parts.Keeper.Status, _parts.Keeper.Fencing,
+            SampleProcess, inspector, node.QuorumFormatter, _parts.Problems, reload, _parts.CommandLine.AllowFaultInjection)
         { Disk = disk, NextStart = new NextStartInspector(Self, _parts.ConfigurationSource, reload, edits) };
         return new ProblemMonitor(RingHost, _parts.Problems, facts.CollectAsync, TimeProvider.System, hidden, facts.GetLocalStateHash)
         {
@@ -215,7 +217,7 @@ internal sealed class DaemonModules
 
         void LaunchKeeper()
         {
-            if (!_parts.ResourceFeed.HasKeeper) launcher?.StartIfNeeded();   // otherwise the session launches it
+            if (!_parts.Keeper.Lease.HasPage) launcher?.StartIfNeeded();   // otherwise the session launches it
         }
     }
 
@@ -234,23 +236,24 @@ internal sealed class DaemonModules
 
         void LaunchKeeper()
         {
-            if (!_parts.ResourceFeed.HasKeeper) launcher?.StartIfNeeded();   // otherwise the session launches it
+            if (!_parts.Keeper.Lease.HasPage) launcher?.StartIfNeeded();   // otherwise the session launches it
         }
     }
 
     private KeeperSession CreateKeeperSession(ClusterConfiguration file)
     {
-        _parts.ResourceFeed.GetNodeName = CurrentConfiguration.GetDisplayName;
         return new KeeperSession(
-            _parts.KeeperDirectory, Self.Name, Self.Id, ViewProtoMapper.FormatIncarnationId(Incarnation), RingHost, _parts.ResourceFeed,
-            () => CurrentConfiguration.Value.FindNode(Self.Id)?.Watchdog, CreateKeeperLauncher(), Logger, TimeProvider.System)
+            _parts.KeeperDirectory, Self.Name, Self.Id, ViewProtoMapper.FormatIncarnationId(Incarnation), RingHost, _parts.Keeper,
+            _parts.RingRecords.Resources, () => CurrentConfiguration.Value.FindNode(Self.Id)?.Watchdog, CreateKeeperLauncher(), Logger,
+            TimeProvider.System)
         {
             StartupResources = file.Resources,
             GetConfiguredResources = () => CurrentConfiguration.Value.Resources,
+            GetNodeName = CurrentConfiguration.GetDisplayName,
             ResolvePath = StartupConfiguration.ResolvePath,
             GetStateId = () => StateDirectoryId.Read(_parts.DaemonContext.StateDirectory, _parts.DaemonContext.Counters.RecordDiskError),
             CreateStatePublisher = link => new ClusterStatePublisher(
-                link, Self.Name, CurrentConfiguration, _parts.RingRecords.QuorumStates, _parts.ResourceFeed.StateHistory),
+                link, Self.Name, CurrentConfiguration, _parts.RingRecords.QuorumStates, _parts.RingRecords.Resources),
         };
     }
 
@@ -269,7 +272,7 @@ internal sealed class DaemonModules
         if (StartupConfiguration.Api.PageDetailLevel == PageDetailLevel.Nothing) return null;
         var json = new WebPageJsonSerializer(StartupConfiguration.Api.PageDetailLevel == PageDetailLevel.Reasons);
         var source = new PageSnapshotSource(
-            _parts.DaemonContext, _membership.BuildStatusAsync, _parts.ResourceFeed, json, () => _parts.Problems.ChangeCount);
+            _parts.DaemonContext, _membership.BuildStatusAsync, _parts.RingRecords.Resources, json, () => _parts.Problems.ChangeCount);
         return new WebPageHandler(source, whatIf, history, json, CurrentConfiguration, leaving).TryHandleAsync;
     }
 

@@ -7,12 +7,12 @@ using Membership.Daemon.Configuration;
 using Membership.Daemon.Groups;
 using Membership.Daemon.History;
 using Membership.Daemon.HostNames;
+using Membership.Daemon.Keeper;
 using Membership.Daemon.Locks;
 using Membership.Daemon.Metrics;
 using Membership.Daemon.Nodes;
 using Membership.Daemon.Problems;
 using Membership.Daemon.Reconfiguration;
-using Membership.Daemon.Resources;
 using Membership.Daemon.Resources.Consumers;
 using Membership.Daemon.Ring;
 using Membership.Daemon.State;
@@ -165,10 +165,9 @@ internal sealed class DaemonProcess
         var identity = new DaemonIdentity(_currentConfiguration, _self, incarnation, _commandLine.AllowFaultInjection);
         var feed = new WitnessReportSource();
         if (state.QuorumRecord is { } record) feed.QuorumPersisted(record);
-        var keeper = _startupConfiguration.NeedsKeeper ? OpenKeeperDirectory() : null;
-        using var resources = new ResourceOutputRouter(keeper?.Lease, keeper?.Consumers, keeper?.ConfirmedDown);
+        using var keeper = new LocalKeeper(_startupConfiguration.NeedsKeeper ? OpenKeeperDirectory() : null);
         var observer = new RingObserver(
-            _self.Id, incarnation.ShortId, _records, OnRingEvent, feed, resources, _lockEventRouter, _configurationSignals, _problems)
+            _self.Id, incarnation.ShortId, _records, OnRingEvent, feed, keeper, _lockEventRouter, _configurationSignals, _problems)
         {
             RecordResources = _history.RecordResources,
             Expelled = OnExpelled,
@@ -195,7 +194,7 @@ internal sealed class DaemonProcess
             RingMetrics = observer.Metrics,
             GroupLog = _groupLog,
             LockEventRouter = _lockEventRouter,
-            ResourceFeed = resources,
+            Keeper = keeper,
             KeeperDirectory = KeeperDirectory,
             OpenKeeperDirectory = OpenKeeperDirectory,
             Problems = _problems,
@@ -267,7 +266,7 @@ internal sealed class DaemonProcess
         // Messages are accepted until now, because a resource may need its process groups in order to stop, as dlm does for an unmount.
         await leaving.CancelAsync();
         // With resources, the departure is the last step of their handover.
-        if (signal is not null && !built.Resources.HasBegunHandover)
+        if (signal is not null && !built.Keeper.HasBegunHandover)
             await ShutdownHandover.DepartWithoutResourcesAsync(_self.Name, node.Host, mayRestart, _logger);
 
         var exit = await LeaveRingAsync(node.Host, signal);

@@ -1,6 +1,7 @@
 using Membership.Daemon.Distribution;
 using Membership.Daemon.Groups;
 using Membership.Daemon.Reconfiguration;
+using Membership.Daemon.Resources;
 using Membership.Daemon.Streams;
 using Membership.Daemon.Views;
 
@@ -27,6 +28,12 @@ internal sealed record RingEventStores(
 {
     /// <summary>The history of the cluster's committed configuration and of the configuration files that its members reported.</summary>
     public ConfigurationHistory Configurations { get; } = new();
+
+    /// <summary>Recent resource states.</summary>
+    public ResourceHistory Resources { get; } = new();
+
+    /// <summary>The calls that are waiting for an operation on resources to take effect.</summary>
+    public PendingChanges Operations { get; } = new();
 
     /// <summary>The tasks and results of the managed configuration.</summary>
     public DistributionQueue Distribution { get; } = new();

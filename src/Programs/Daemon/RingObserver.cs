@@ -1,9 +1,9 @@
 using Membership.Cpg;
+using Membership.Daemon.Keeper;
 using Membership.Daemon.Locks;
 using Membership.Daemon.Metrics;
 using Membership.Daemon.Problems;
 using Membership.Daemon.Reconfiguration;
-using Membership.Daemon.Resources;
 using Membership.Daemon.Ring;
 using Membership.Daemon.Witness.Client;
 using Membership.Distribution;
@@ -26,13 +26,13 @@ internal sealed class RingObserver(
     RingEventStores records,
     Action<RingEvent> logLine,
     WitnessReportSource? witness = null,
-    ResourceOutputRouter? resources = null,
+    LocalKeeper? keeper = null,
     LockEventRouter? locks = null,
     ConfigurationSignals? configuration = null,
     ProblemRegistry? problems = null) : IRingObserver
 {
     /// <summary>The ring metrics that this observer collects for telemetry.</summary>
-    public RingMetrics Metrics { get; } = new(self, () => resources?.IsKeeperResponding);
+    public RingMetrics Metrics { get; } = new(self, () => keeper?.Status.IsResponding);
 
     /// <summary>Receives every resource state at once. The state history gets only the last one of each batch.</summary>
     public Action<FailoverState>? RecordResources { get; init; }
@@ -52,7 +52,7 @@ internal sealed class RingObserver(
     private bool _configurationChanged;
     private FailoverState? _unpublishedResources;   // the latest resource state, if it has not been published yet
 
-    public IKeeperLink Keeper => (IKeeperLink?)resources ?? NoKeeper.Instance;
+    public IKeeperLink Keeper => (IKeeperLink?)keeper?.Link ?? NoKeeper.Instance;
 
     public void SetTime(Instant now, long time) => (_now, _nowMonotonicNanoseconds) = (now, time);
 
@@ -77,7 +77,7 @@ internal sealed class RingObserver(
         records.Deliveries.AppendView(installed.Revision, _nowMonotonicNanoseconds);
         if (!view.IsTransitional) records.States.OnViewInstalled(view, _now);
         witness?.InstallView(view);
-        if (!view.IsTransitional) resources?.ConfirmedDownStore?.Remove([.. view.Members.Select(static member => member.Node)]);
+        if (!view.IsTransitional) keeper?.ConfirmedDown?.Remove([.. view.Members.Select(static member => member.Node)]);
         if (!view.IsTransitional) problems?.SetMembers([.. view.Members.Select(static member => member.Node)]);
         configuration?.NotifyChanged();
         _viewInstalled = true;
@@ -137,17 +137,17 @@ internal sealed class RingObserver(
     {
         RecordResources?.Invoke(state);
         witness?.Rank = state.Rank;
-        _unpublishedResources = _unpublishedResources is { Applied.Count: > 0 } replaced && resources is not null
+        _unpublishedResources = _unpublishedResources is { Applied.Count: > 0 } replaced
             ? state with { Applied = [.. replaced.Applied, .. state.Applied] }
             : state;
         problems?.NotifyChanged();
-        if (state.IsPrimary) resources?.ConfirmedDownStore?.Save(state.Confirmed);
-        resources?.AnnounceAddressesIfNewEra(state);
+        if (state.IsPrimary) keeper?.ConfirmedDown?.Save(state.Confirmed);
+        keeper?.Link.AnnounceAddressesIfNewEra(state);
         Metrics.Resources.OnStateChanged(state, _now);
     }
 
     public void LeaseRenewed(Instant until) =>
-        resources?.RecordLeaseRenewal(until.Nanoseconds + _nowMonotonicNanoseconds - _now.Nanoseconds);
+        keeper?.Lease.Renew(until.Nanoseconds + _nowMonotonicNanoseconds - _now.Nanoseconds);
 
     public void RequestWitnessPromise(Instant stamp) => witness?.RequestPromise(stamp);
 
@@ -195,15 +195,14 @@ internal sealed class RingObserver(
     /// </summary>
     private void PublishResources()
     {
-        if (resources is null) return;
         if (_unpublishedResources is { } state)
         {
-            resources.StateHistory.Add(state, _nowMonotonicNanoseconds, _now);
-            resources.StateHistory.WakeWaiters();
+            records.Resources.Add(state, _nowMonotonicNanoseconds, _now);
+            records.Resources.WakeWaiters();
             _unpublishedResources = null;
         }
 
-        foreach (var number in _completedOperations) resources.PendingOperations.Complete(number, null);
+        foreach (var number in _completedOperations) records.Operations.Complete(number, null);
         _completedOperations.Clear();
     }
 

@@ -27,6 +27,7 @@ public sealed partial class SimulatedHost
     private readonly Queue<KeeperEvent> _keeperEvents = new();   // sent on the present connection, and not yet read
     private int _keeperSession;
     private int _connectedKeeperSession;       // the last session in which the keeper accepted the connection
+    private List<ResourceSpec> _scanTargets = [];
     private bool _isProbeInFlight;
     private int _respondedKeeperSession;       // the last session in which the keeper responded
     private bool _hasKeeperReported;    // the keeper has reported its resources; until then the previous daemon's lease is not renewed
@@ -446,17 +447,29 @@ public sealed partial class SimulatedHost
 
     void IKeeperLink.Send(KeeperCommand command)
     {
+        switch (command)
+        {
+            case KeeperCommand.AddScanTarget target: _scanTargets.Add(new ResourceSpec(target.Name, target.Type, target.Settings)); break;
+            case KeeperCommand.Scan scan: RunActivityProbe(scan.Number); break;
+            case KeeperCommand.FenceOrder order: RunFenceOrder(order); break;
+            case KeeperCommand.OrderCopy order: OrderCopy(order); break;
+            default: SendToSupervisor(command); break;
+        }
+    }
+
+    private void SendToSupervisor(KeeperCommand command)
+    {
         // The keeper accepts commands only from the connection that it has answered last.
         var session = _respondedKeeperSession;
         var spec = command is KeeperCommand.Start start ? Node?.FindResource(start.Name) : null;
         if (IsKeeperConnected) Keeper.Receive(command, spec, isAccepted: () => session == _respondedKeeperSession);
     }
 
-    void IKeeperLink.RunActivityProbe(ActivityProbe probe)
+    private void RunActivityProbe(ulong number)
     {
-        var (generation, session) = (DaemonGeneration, _keeperSession);
+        (var generation, var session, var targets, _scanTargets) = (DaemonGeneration, _keeperSession, _scanTargets, []);
         _isProbeInFlight = true;
-        Keeper.HandleProbeCommand(probe, result => DeliverToNode(generation, node =>
+        Keeper.HandleProbeCommand(number, targets, result => DeliverToNode(generation, node =>
         {
             if (session != _keeperSession) return;
             node.OnActivityProbeResult(LocalTime, result, this);

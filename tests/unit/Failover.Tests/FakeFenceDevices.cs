@@ -48,9 +48,9 @@ internal sealed class FakeFenceDevices(FailoverTestCluster cluster)
                 TimeSpan.FromSeconds(delay), false));
     }
 
-    public (PowerStatus Respond, string Reason)? Respond(TestNode executor, FenceOrder order)
+    public (PowerStatus Respond, string Reason)? Respond(TestNode executor, KeeperCommand.FenceOrder order)
     {
-        var target = order.Node.Value;
+        var target = order.Node;
         if (order.Action == FenceAction.QueryStatus) StatusQueryCount++;
         if (AlwaysTimesOut || (order.Action != FenceAction.QueryStatus && UnresponsiveExecutors.Contains(executor.Id.Value))) return null;
         if (NodesWithUnreachableDevices.Contains(target)) return (PowerStatus.Unknown, "no route to it");

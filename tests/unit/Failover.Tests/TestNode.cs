@@ -21,6 +21,7 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects, IKeeperL
     private readonly Queue<byte[]> _sendQueue = new();
     private readonly Queue<Action> _keeperCommands = new();
     private readonly SortedDictionary<string, (ulong StartNumber, bool Runs)> _heldResources = new(StringComparer.Ordinal);
+    private readonly List<string> _scanTargets = [];
     private readonly Dictionary<string, bool> _exclusiveFlags = [];   // the exclusive flag of each resource, as last sent to the keeper
     private readonly HashSet<string> _resourcesOnHold = [];
     private readonly Dictionary<string, Trouble> _troublesOnHold = [];   // what the keeper acts on after the release
@@ -382,7 +383,7 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects, IKeeperL
         Settle();
     }
 
-    public void RunFenceOrder(FenceOrder order) => _keeperCommands.Enqueue(() =>
+    private void RunFenceOrder(KeeperCommand.FenceOrder order) => _keeperCommands.Enqueue(() =>
     {
         if (_cluster.FenceDevices.Respond(this, order) is not var (answer, reason)) return;
         Failover.OnFenceResult(_cluster.Now, order.Number, answer, reason, this);
@@ -394,8 +395,6 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects, IKeeperL
     public Dictionary<string, string> ChangedChecks { get; } = [];
 
     IKeeperLink IFailoverEffects.Keeper => this;
-
-    public void OrderCopy(string name, ulong startNumber, ulong number, CopyOrder order) { }   // the tests report the copies' states
 
     public void Send(KeeperCommand command)
     {
@@ -411,6 +410,13 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects, IKeeperL
                 StopByHand(name);
                 _keeperCommands.Enqueue(() => Failover.OnKeeperEvent(new KeeperEvent.UnmanagedStopEnded(name, null), this));
                 break;
+            case KeeperCommand.AddScanTarget target: _scanTargets.Add(target.Name); break;
+            case KeeperCommand.Scan scan:
+                RunActivityProbe(scan.Number, [.. _scanTargets]);
+                _scanTargets.Clear();
+                break;
+            case KeeperCommand.FenceOrder order: RunFenceOrder(order); break;
+            case KeeperCommand.OrderCopy: break;   // the tests report the copies' states
             default: throw new NotSupportedException($"these tests do not expect {command}");
         }
     }
@@ -481,14 +487,12 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects, IKeeperL
         if (_troublesOnHold.Remove(name, out var trouble)) OnCheckFailed(name, trouble, "it failed during the hold");
     });
 
-    public void RunActivityProbe(ActivityProbe probe) => _keeperCommands.Enqueue(() =>
+    private void RunActivityProbe(ulong number, string[] names) => _keeperCommands.Enqueue(() =>
     {
         if (_delayedProbeResult is not null) throw new InvalidOperationException($"node {Id} runs two probes at once");
-        string[] names = [.. probe.Resources.Select(static spec => spec.Name)];
         ProbedResources.AddRange(names);
         string[] covered = [.. names.Except(_heldResources.Keys).Except(ResourcesWithHangingProbe)];
-        var result = new ActivityProbeResult(
-            probe.Number, [.. covered.Except(_handStartedCopies)], [.. covered.Intersect(_handStartedCopies)]);
+        var result = new ActivityProbeResult(number, [.. covered.Except(_handStartedCopies)], [.. covered.Intersect(_handStartedCopies)]);
         if (DelaysProbeResults) _delayedProbeResult = result;
         else ReportProbeResult(result);
     });

@@ -209,7 +209,9 @@ internal sealed class ActivityProber(LocalContext context, KeeperTracker keeper)
         foreach (var candidate in included) candidate.BeginProbe(position);
         NextDeadline = now + ProbeTimeout;
         _pending = new PendingProbe(++LastNumber, position ?? default, NextDeadline, context.IsDeparting);
-        effects.Keeper.RunActivityProbe(new ActivityProbe(LastNumber, included.ConvertAll(static candidate => candidate.Spec)));
+        foreach (var spec in included.Select(static candidate => candidate.Spec))
+            effects.Keeper.Send(new KeeperCommand.AddScanTarget(spec.Name, spec.Type, spec.Settings));
+        effects.Keeper.Send(new KeeperCommand.Scan(LastNumber));
     }
 
     private void Update(string name, ResourceSpec spec, InstanceView? instance, HashSet<string> current)

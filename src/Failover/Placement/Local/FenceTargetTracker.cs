@@ -29,7 +29,7 @@ internal sealed class FenceTargetTracker(FenceTarget target, Instant firstCheck)
     public FenceTarget Target => target;
 
     /// <summary>The order in flight, if any.</summary>
-    public FenceOrder? Order { get; private set; }
+    public KeeperCommand.FenceOrder? Order { get; private set; }
 
     /// <summary>The absence during which the last order was sent; 0 if the node was a member.</summary>
     public ulong OrderAbsenceId { get; private set; }
@@ -106,7 +106,7 @@ internal sealed class FenceTargetTracker(FenceTarget target, Instant firstCheck)
     public void Begin(FencingNeed need, ulong absence, Instant at, FencingTurn turn) =>
         (Need, AbsenceId, Next, Turn, IsOn, _attempts) = (need, absence, at, turn, false, 0);
 
-    public void OnOrderSent(FenceOrder order, ulong absenceId, Instant now) =>
+    public void OnOrderSent(KeeperCommand.FenceOrder order, ulong absenceId, Instant now) =>
         (Order, OrderAbsenceId, Next) = (order, absenceId, now + order.Within + ResponseMargin);
 
     /// <summary>Treats a node that must stay off as if it were on, so that it is powered off and cannot boot by itself.</summary>

@@ -230,9 +230,9 @@ internal sealed class FencingCoordinator(LocalContext context, KeeperTracker kee
     {
         var node = tracker.Target.Node;
         var isUrgent = tracker.Need is FencingNeed.Off or FencingNeed.Status && !context.Table.IsMember(node);
-        var order = new FenceOrder(++_lastOrderNumber, node, action, within) { IsUrgent = isUrgent };
+        var order = new KeeperCommand.FenceOrder(++_lastOrderNumber, node.Value, action, within, isUrgent);
         tracker.OnOrderSent(order, GetAbsenceId(node), now);
-        effects.Keeper.RunFenceOrder(order);
+        effects.Keeper.Send(order);
     }
 
     private void CompleteOrder(Instant now, FenceTargetTracker tracker, PowerStatus answer, string reason, IFailoverEffects effects)

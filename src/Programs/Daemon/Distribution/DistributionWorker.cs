@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using Membership.Configuration;
+using Membership.Daemon.Keeper;
 using Membership.Daemon.Reconfiguration;
-using Membership.Daemon.Resources;
 using Membership.Daemon.Ring;
 using Membership.Daemon.Views;
 using Membership.Distribution;

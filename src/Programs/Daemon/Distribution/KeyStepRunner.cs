@@ -1,6 +1,6 @@
 using Membership.Configuration;
+using Membership.Daemon.Keeper;
 using Membership.Daemon.Reconfiguration;
-using Membership.Daemon.Resources;
 using Membership.Daemon.Views;
 using Membership.Distribution;
 using Membership.Links;

@@ -1,5 +1,5 @@
 using Membership.Configuration;
-using Membership.Daemon.Resources;
+using Membership.Daemon.Keeper;
 using Membership.Daemon.Ring;
 using Membership.Daemon.Streams;
 using Membership.KeeperContract;

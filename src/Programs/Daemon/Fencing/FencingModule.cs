@@ -1,3 +1,4 @@
+using Membership.Daemon.Keeper;
 using Membership.Daemon.Resources;
 using Membership.Daemon.Views;
 using Membership.Grpc.Server;
@@ -7,9 +8,10 @@ namespace Membership.Daemon.Fencing;
 
 /// <summary>Sets up the daemon's fencing components: the fencing API, the fencing history and the monitor for blocked locks.</summary>
 /// <param name="node">The local node.</param>
-/// <param name="feed">Provides the resource and fencing state from the ring thread.</param>
+/// <param name="resourceStates">Provides the resource and fencing state from the ring thread.</param>
 /// <param name="operations">Submits operator commands to the cluster.</param>
-internal sealed class FencingModule(DaemonContext node, ResourceOutputRouter feed, ResourceOperationSubmitter operations) : IDaemonModule
+internal sealed class FencingModule(
+    DaemonContext node, ResourceHistory resourceStates, KeeperFencingClient devices, ResourceOperationSubmitter operations) : IDaemonModule
 {
     private readonly FencingHistory _history = new(
         node.StateDirectory, node.CurrentConfiguration.GetDisplayName, node.Counters.RecordDiskError, TimeProvider.System);
@@ -18,16 +20,16 @@ internal sealed class FencingModule(DaemonContext node, ResourceOutputRouter fee
     {
         _history.Load();
         var machines = new FencingStateMapper(
-            node.CurrentConfiguration, node.QuorumFormatter, node.QuorumHistory, feed.FencingClient.GetTimeSinceResponse);
+            node.CurrentConfiguration, node.QuorumFormatter, node.QuorumHistory, devices.GetTimeSinceResponse);
         services.MapGrpcService(new FencingApi(
-            node.LocalNodeId, operations, node.CurrentConfiguration, feed.StateHistory, machines,
-            new FenceDeviceTester(node.Host, feed.FencingClient), new FencingRequestWaiter(node.Host, feed.StateHistory), _history,
+            node.LocalNodeId, operations, node.CurrentConfiguration, resourceStates, machines,
+            new FenceDeviceTester(node.Host, devices), new FencingRequestWaiter(node.Host, resourceStates), _history,
             TimeProvider.System));
     }
 
     public IEnumerable<Task> Start(CancellationToken cancellationToken) =>
         [
-            _history.RunAsync(feed.StateHistory, cancellationToken),
+            _history.RunAsync(resourceStates, cancellationToken),
             new LockWaitMonitor(node.Host, node.LocalNodeId, node.CurrentConfiguration, TimeProvider.System).RunAsync(cancellationToken),
         ];
 }

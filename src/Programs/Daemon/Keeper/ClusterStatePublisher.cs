@@ -1,11 +1,12 @@
 using System.Threading.Channels;
 using Membership.Configuration;
 using Membership.Daemon.Configuration;
+using Membership.Daemon.Resources;
 using Membership.Daemon.Views;
 using Membership.Failover;
 using Membership.KeeperContract;
 
-namespace Membership.Daemon.Resources;
+namespace Membership.Daemon.Keeper;
 
 /// <summary>
 /// Sends changes of the cluster's state to the keeper over one connection, if any resource has roles or the type <c>ocf</c>.

@@ -4,7 +4,7 @@ using System.Runtime.InteropServices;
 using Membership.Failover;
 using Membership.Links;
 
-namespace Membership.Daemon.Resources;
+namespace Membership.Daemon.Keeper;
 
 /// <summary>
 /// Stores the nodes that operators have confirmed down or that departed cleanly, for the next daemon run on this host. Otherwise operators

@@ -1,11 +1,10 @@
 using System.Threading.Channels;
 using Membership.Daemon.Configuration;
 using Membership.Daemon.Ring;
-using Membership.Failover;
 using Membership.KeeperContract;
 using Membership.Links;
 
-namespace Membership.Daemon.Resources;
+namespace Membership.Daemon.Keeper;
 
 /// <summary>Queues the node's fencing tasks for the keeper and returns their results to the node.</summary>
 internal sealed class FenceTaskQueue
@@ -20,12 +19,8 @@ internal sealed class FenceTaskQueue
         new BoundedChannelOptions(Capacity) { SingleReader = true, SingleWriter = true });
 
     /// <summary>Queues a fencing task. Called on the ring thread.</summary>
-    /// <param name="leaseExpiryCount">
-    /// The expiry count of the lease under which the task is issued, or null if the task needs no lease.
-    /// </param>
-    public void Enqueue(FenceOrder order, long? leaseExpiryCount) =>
-        _queue.Writer.TryWrite(
-            new FenceTask(order, LeasePage.MonotonicNowNs + (order.Within.Ticks * TimeSpan.NanosecondsPerTick), leaseExpiryCount));
+    public void Enqueue(KeeperCommand.FenceOrder order) =>
+        _queue.Writer.TryWrite(new FenceTask(order, LeasePage.MonotonicNowNs + (order.Within.Ticks * TimeSpan.NanosecondsPerTick)));
 
     /// <summary>Executes queued tasks until cancelled or until the ring thread stops.</summary>
     public async Task RunAsync(
@@ -60,15 +55,14 @@ internal sealed class FenceTaskQueue
         CurrentConfiguration current,
         CancellationToken cancellationToken)
     {
-        var (order, deadline, leaseExpiryCount) = fenceTask;
-        var report = current.Value.FindNode(order.Node) is { } machine
+        var (order, deadline) = fenceTask;
+        var report = current.Value.FindNode(new NodeId(order.Node)) is { } machine
             ? await fencingClient.ExecuteAsync(
-                KeeperFencingClient.CreateCommand(
-                    machine, order.Action, deadline, leaseExpiryCount) with
-                { Hurries = order.IsUrgent }, cancellationToken)
+                KeeperFencingClient.CreateCommand(machine, order.Action, deadline, order.Breaks) with { Hurries = order.IsUrgent },
+                cancellationToken)
             : new FenceDeviceResult(PowerStatus.Unknown, "the target node is no longer in this node's configuration", null);
         await host.InvokeAsync(loop => loop.Node.OnPower(loop.Now, order.Number, report.State, report.Reason, loop), cancellationToken);
     }
 
-    private sealed record FenceTask(FenceOrder Order, long Deadline, long? LeaseExpiryCount);
+    private sealed record FenceTask(KeeperCommand.FenceOrder Order, long Deadline);
 }

@@ -1,7 +1,7 @@
 using Membership.KeeperContract;
 using Membership.Settings;
 
-namespace Membership.Daemon.Resources;
+namespace Membership.Daemon.Keeper;
 
 /// <summary>Writes to the configuration directory, which is read-only for the daemon. Each call has a timeout.</summary>
 internal interface IConfigurationInstaller

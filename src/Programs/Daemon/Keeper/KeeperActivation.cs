@@ -3,7 +3,7 @@ using Membership.Daemon.Configuration;
 using Membership.Daemon.Reconfiguration;
 using Membership.Daemon.Ring;
 
-namespace Membership.Daemon.Resources;
+namespace Membership.Daemon.Keeper;
 
 /// <summary>Starts the session with the keeper when a configuration file first needs it, at startup or at a reload.</summary>
 /// <remarks>
@@ -18,20 +18,20 @@ internal sealed class KeeperActivation : IKeeperActivation
 
     private readonly RingHost _host;
     private readonly CurrentConfiguration _current;
-    private readonly ResourceOutputRouter _feed;
+    private readonly LocalKeeper _keeper;
     private readonly Func<KeeperFiles> _openDirectory;
     private readonly Func<ClusterConfiguration, KeeperSession> _createSession;
     private readonly Lock _gate = new();
     private readonly TaskCompletionSource<Request> _requested = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _completed = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    /// <param name="startup">The file at startup. If it needs a keeper, <paramref name="feed"/> must have the keeper's files.</param>
+    /// <param name="startup">The file at startup. If it needs a keeper, <paramref name="keeper"/> must have the keeper's files.</param>
     /// <param name="openDirectory">Locks the keeper directory, or throws <see cref="DaemonStartException"/>.</param>
     public KeeperActivation(
-        RingHost host, ClusterConfiguration startup, CurrentConfiguration current, ResourceOutputRouter feed,
+        RingHost host, ClusterConfiguration startup, CurrentConfiguration current, LocalKeeper keeper,
         Func<KeeperFiles> openDirectory, Func<ClusterConfiguration, KeeperSession> createSession)
     {
-        (_host, _current, _feed, _openDirectory, _createSession) = (host, current, feed, openDirectory, createSession);
+        (_host, _current, _keeper, _openDirectory, _createSession) = (host, current, keeper, openDirectory, createSession);
         if (startup.NeedsKeeper) _requested.SetResult(new Request(startup, null));
         if (startup.Resources.Count > 0) _completed.SetResult();   // the cluster itself waits for the keeper of such a node
     }
@@ -71,7 +71,7 @@ internal sealed class KeeperActivation : IKeeperActivation
             Task[] work =
             [
                 session.RunAsync(cancellationToken),
-                _feed.Consumers?.RunAsync(_host, cancellationToken) ?? Task.CompletedTask,
+                _keeper.Link.Consumers?.RunAsync(_host, cancellationToken) ?? Task.CompletedTask,
                 CompleteAfterAsync(session.FirstReport),
             ];
             await foreach (var done in Task.WhenEach(work)) await done;   // the first failure stops the daemon
@@ -90,10 +90,10 @@ internal sealed class KeeperActivation : IKeeperActivation
 
     private void Attach(ClusterConfiguration file, KeeperFiles opened)
     {
-        _feed.AttachKeeper(opened);
+        _keeper.Attach(opened);
         _current.Value = _current.Value.WithFencingFrom(file);   // so that the handshake arms the file's watchdog
     }
 
-    /// <param name="Opened">The keeper's files, or null if the router has had them since startup.</param>
+    /// <param name="Opened">The keeper's files, or null if <see cref="LocalKeeper"/> has had them since startup.</param>
     private sealed record Request(ClusterConfiguration File, KeeperFiles? Opened);
 }

@@ -1,4 +1,5 @@
 using System.Threading.Channels;
+using Membership.Daemon.Resources;
 using Membership.Daemon.Ring;
 using Membership.Failover;
 using Membership.KeeperContract;
@@ -6,7 +7,7 @@ using Membership.Links;
 using Membership.ResourceTypes;
 using Membership.Settings;
 
-namespace Membership.Daemon.Resources;
+namespace Membership.Daemon.Keeper;
 
 /// <summary>Exchanges the state of the balancers' servers between the resource table and the keeper, over one connection.</summary>
 /// <param name="getConfigured">Returns the resources in this node's file. An address may start before the table is published.</param>

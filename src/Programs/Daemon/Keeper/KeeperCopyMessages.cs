@@ -1,35 +1,14 @@
-using System.Diagnostics;
 using Membership.Failover;
 using Membership.KeeperContract;
 using Membership.Links;
 
-namespace Membership.Daemon.Resources;
+namespace Membership.Daemon.Keeper;
 
-/// <summary>Converts the orders for local copies, and their statuses, between the node's types and the keeper's messages.</summary>
+/// <summary>Converts the keeper's observation of a local copy into the node's types.</summary>
 internal static class KeeperCopyMessages
 {
     /// <summary>Every member keeps a copy's detail, so its length is bounded.</summary>
     private const int DetailLengthMax = 400;
-
-    /// <param name="getNodeName">Returns the name by which OCF agents know a node.</param>
-    public static KeeperCommand.OrderCopy CreateCommand(
-        string name, ulong hold, ulong number, CopyOrder order, Func<NodeId, string> getNodeName) =>
-        order switch
-        {
-            CopyOrder.Claim claim => new(name, hold, number, CopyAction.Claim, Branch: claim.Branch),
-            CopyOrder.Promote promote => new(name, hold, number, CopyAction.Promote, promote.RoleStart, new(0, promote.Identity)),
-            CopyOrder.WaitFor wait => new(
-                name, hold, number, CopyAction.WaitFor, wait.RoleStart,
-                WaitSet: new([.. wait.Copies.Select(Convert)], wait.MayAcknowledgeAlone)),
-            CopyOrder.Verify verify => new(name, hold, number, CopyAction.Verify, verify.RoleStart, Convert(verify.Copy)),
-            CopyOrder.Prepare prepare => new(name, hold, number, CopyAction.Prepare, prepare.RoleStart),
-            CopyOrder.Follow follow => new(
-                name, hold, number, ToAction(follow.Permission), follow.RoleStart, new(follow.Primary.Value, 0), follow.Branch),
-            CopyOrder.DiscardReplacedData => new(name, hold, number, CopyAction.DiscardReplaced),
-            CopyOrder.Notify notify => new(
-                name, hold, number, CopyAction.Notify, Notification: AgentNotification.Create(name, notify.Transition, getNodeName)),
-            _ => throw new UnreachableException($"order {order}"),
-        };
 
     public static CopyStatus Convert(KeeperEvent.CopyObserved observed)
     {
@@ -72,17 +51,7 @@ internal static class KeeperCopyMessages
         };
     }
 
-    private static CopyReference Convert(CopyId copy) => new(copy.Node.Value, copy.Identity);
-
     private static CopyId Convert(CopyReference copy) => new(ToNode(copy.Node), copy.Identity);
 
     private static NodeId ToNode(uint id) => new((ushort)id);
-
-    private static CopyAction ToAction(FollowPermission permission) => permission switch
-    {
-        FollowPermission.Resume => CopyAction.Resume,
-        FollowPermission.Rewrite => CopyAction.Follow,
-        FollowPermission.Rebuild => CopyAction.Rebuild,
-        _ => throw new UnreachableException($"permission {permission}"),
-    };
 }

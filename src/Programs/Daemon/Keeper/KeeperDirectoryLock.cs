@@ -2,7 +2,7 @@ using Membership.Daemon.Resources.Consumers;
 using Membership.Daemon.State;
 using Membership.KeeperContract;
 
-namespace Membership.Daemon.Resources;
+namespace Membership.Daemon.Keeper;
 
 /// <summary>The daemon's files in the keeper directory.</summary>
 internal sealed record KeeperFiles(LeasePage Lease, ConsumerResourceRunner? Consumers, ConfirmedDownStore ConfirmedDown);
@@ -19,7 +19,7 @@ internal sealed class KeeperDirectoryLock : IDisposable
 
     private KeeperDirectoryLock(DurableDirectory lockedDirectory, KeeperFiles files) => (_lock, Files) = (lockedDirectory, files);
 
-    /// <summary>The open files of the directory. The <see cref="ResourceOutputRouter"/> that receives them closes them.</summary>
+    /// <summary>The open files of the directory. The <see cref="LocalKeeper"/> that receives them closes them.</summary>
     public KeeperFiles Files { get; }
 
     /// <summary>Creates the keeper directory if it does not exist yet, and locks it.</summary>

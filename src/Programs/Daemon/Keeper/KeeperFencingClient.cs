@@ -3,7 +3,7 @@ using Membership.Configuration;
 using Membership.KeeperContract;
 using Membership.Settings;
 
-namespace Membership.Daemon.Resources;
+namespace Membership.Daemon.Keeper;
 
 /// <summary>The result of a request to a node's fence devices, as returned by the local keeper.</summary>
 /// <param name="State">The target's power state. It is also unknown if the keeper does not respond.</param>

@@ -1,4 +1,4 @@
-namespace Membership.Daemon.Resources;
+namespace Membership.Daemon.Keeper;
 
 /// <summary>Measures how long the daemon waits for a keeper to connect and list its resources.</summary>
 /// <remarks>

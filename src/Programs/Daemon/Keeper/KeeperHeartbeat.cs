@@ -1,6 +1,6 @@
 using Membership.KeeperContract;
 
-namespace Membership.Daemon.Resources;
+namespace Membership.Daemon.Keeper;
 
 /// <summary>Detects a keeper that is connected but frozen. An instance lasts for one keeper connection.</summary>
 /// <remarks>It counts ticks instead of measuring the silence, so that a stall of the daemon itself is not blamed on the keeper.</remarks>

@@ -4,7 +4,7 @@ using Membership.Configuration;
 using Membership.KeeperContract;
 using Membership.Settings;
 
-namespace Membership.Daemon.Resources;
+namespace Membership.Daemon.Keeper;
 
 /// <summary>
 /// Has the keeper install configuration files. Each request has its own connection, so it needs no <see cref="KeeperSession"/> and delays

@@ -1,21 +1,22 @@
+using Membership.Daemon.Resources;
 using Membership.Daemon.Ring;
 using Membership.Failover;
 using Membership.KeeperContract;
 using Membership.Links;
 
-namespace Membership.Daemon.Resources;
+namespace Membership.Daemon.Keeper;
 
 /// <summary>The periodic work on one keeper connection: it pings the keeper, and updates its readiness checks and cluster state.</summary>
 /// <param name="link">The connection to the keeper.</param>
-/// <param name="feed">Provides the active resources, and stores whether the keeper is frozen.</param>
+/// <param name="status">Stores whether the keeper is frozen.</param>
 /// <param name="startupResources">The resources to watch until a configuration is active, so that the first placement can use it.</param>
 internal sealed class KeeperMonitor(
     KeeperConnection link, RingHost host,
-    ResourceOutputRouter feed, NodeId self, IReadOnlyList<ResourceSpec> startupResources,
+    KeeperStatus status, ResourceHistory resources, NodeId self, IReadOnlyList<ResourceSpec> startupResources,
     ClusterStatePublisher? clusterState, RouterPublisher routers, TimeProvider time)
 {
     private readonly KeeperHeartbeat _heartbeat = new(
-        command => link.SendAsync(command, CancellationToken.None).AsTask(), isFrozen => feed.IsKeeperFrozen = isFrozen);
+        command => link.SendAsync(command, CancellationToken.None).AsTask(), isFrozen => status.IsFrozen = isFrozen);
 
     public void OnMessage() => _heartbeat.OnMessage();
 
@@ -30,10 +31,10 @@ internal sealed class KeeperMonitor(
             do
             {
                 _heartbeat.OnTick();
-                if (feed.IsKeeperFrozen is var isFrozen && isFrozen != isReportedFrozen)
+                if (status.IsFrozen is var isFrozen && isFrozen != isReportedFrozen)
                     await host.InvokeAsync(loop => loop.Node.OnKeeperFrozen(loop.Now, isFrozen, loop), cancellationToken);
                 isReportedFrozen = isFrozen;
-                var state = feed.StateHistory.Current?.State ?? FailoverState.Unknown;
+                var state = resources.Current?.State ?? FailoverState.Unknown;
                 if (!sending.IsCompleted) continue;
                 await sending;
                 sending = state.ConfigurationDigest == watchedDigest
@@ -47,7 +48,7 @@ internal sealed class KeeperMonitor(
         }
         catch (Exception exception) when (exception is OperationCanceledException or RingStoppedException)
         {
-            feed.IsKeeperFrozen = false;   // the connection has ended, which is reported by itself
+            status.IsFrozen = false;   // the connection has ended, which is reported by itself
         }
     }
 

@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using Membership.KeeperContract;
 
-namespace Membership.Daemon.Resources;
+namespace Membership.Daemon.Keeper;
 
 /// <summary>
 /// Runs probe commands through the local keeper and waits for their results. A probe that the keeper does not answer has an unknown result.

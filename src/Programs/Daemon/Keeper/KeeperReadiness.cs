@@ -2,7 +2,7 @@ using Membership.Failover;
 using Membership.KeeperContract;
 using Membership.Links;
 
-namespace Membership.Daemon.Resources;
+namespace Membership.Daemon.Keeper;
 
 /// <summary>Tells the keeper the resources whose prerequisites it must watch.</summary>
 internal static class KeeperReadiness

@@ -1,7 +1,7 @@
 using Membership.Failover;
 using Membership.KeeperContract;
 
-namespace Membership.Daemon.Resources;
+namespace Membership.Daemon.Keeper;
 
 /// <summary>
 /// Runs the node's activity probes as keeper scans, and ensures that each is answered once. An instance lasts for one keeper connection and
@@ -23,14 +23,14 @@ internal sealed class KeeperScanClient(Action<KeeperCommand> enqueue)
 
     private ulong _lastNumber;
     private bool _isAwaitingResult;
-    private ActivityProbe? _probe;
+    private KeeperCommand.Scan? _probe;
     private int _ticksUntilScan;
 
     /// <summary>Whether the keeper has been asked to run a probe and has not answered yet.</summary>
     public bool IsProbeInFlight => _probe is not null;
 
-    /// <summary>Asks the keeper to run a probe.</summary>
-    public void Request(ActivityProbe probe)
+    /// <summary>Asks the keeper to run a probe, whose targets have been queued just before.</summary>
+    public void Request(KeeperCommand.Scan probe)
     {
         _probe = probe;
         SendScan();
@@ -54,7 +54,6 @@ internal sealed class KeeperScanClient(Action<KeeperCommand> enqueue)
 
     private void SendScan()
     {
-        foreach (var spec in _probe?.Resources ?? []) enqueue(new KeeperCommand.AddScanTarget(spec.Name, spec.Type, spec.Settings));
         enqueue(new KeeperCommand.Scan(++_lastNumber));
         (_isAwaitingResult, _ticksUntilScan) = (true, TicksBetweenEmptyScans);
     }

@@ -1,6 +1,7 @@
 using System.Net.Sockets;
 using System.Threading.Channels;
 using Membership.Configuration;
+using Membership.Daemon.Resources;
 using Membership.Daemon.Ring;
 using Membership.Failover;
 using Membership.KeeperContract;
@@ -8,7 +9,7 @@ using Membership.Links;
 using Membership.ResourceTypes;
 using Microsoft.Extensions.Logging;
 
-namespace Membership.Daemon.Resources;
+namespace Membership.Daemon.Keeper;
 
 /// <summary>
 /// Maintains the connection to the local keeper. Forwards the node's commands to the keeper and the keeper's events to the node, and
@@ -19,7 +20,7 @@ namespace Membership.Daemon.Resources;
 /// <param name="self">The id of the local node.</param>
 /// <param name="incarnationId">The incarnation id, which identifies this run of the daemon.</param>
 /// <param name="host">Runs work on the ring thread.</param>
-/// <param name="feed">Provides the ring thread's commands for the keeper.</param>
+/// <param name="keeper">Provides the ring thread's commands, and receives the keeper's status.</param>
 /// <param name="watchdog">Returns this node's watchdog settings from the active configuration, or null if it has none.</param>
 /// <param name="launcher">Starts a keeper if none is listening. Null if the service manager starts the keeper.</param>
 /// <param name="logger">Logs when the keeper connects and disconnects.</param>
@@ -30,7 +31,8 @@ internal sealed class KeeperSession(
     NodeId self,
     string incarnationId,
     RingHost host,
-    ResourceOutputRouter feed,
+    LocalKeeper keeper,
+    ResourceHistory resources,
     Func<WatchdogConfiguration?> watchdog,
     KeeperLauncher? launcher,
     ILogger logger,
@@ -60,6 +62,9 @@ internal sealed class KeeperSession(
     /// <summary>Returns the absolute form of a path that may be relative to the configuration file.</summary>
     public Func<string, string> ResolvePath { get; init; } = Path.GetFullPath;
 
+    /// <summary>Returns the name of a node in the active configuration.</summary>
+    public Func<NodeId, string> GetNodeName { get; init; } = static node => $"{node}";
+
     /// <summary>Returns the id of the state directory, or 0 if there is none.</summary>
     public Func<ulong> GetStateId { get; init; } = static () => 0;
 
@@ -73,7 +78,7 @@ internal sealed class KeeperSession(
             {
                 if (await RunConnectionAsync(grace, cancellationToken))
                 {
-                    feed.SetKeeperStatus(false);
+                    keeper.Status.SetResponding(false);
                     KeeperSessionLog.ConnectionLost(logger, node, directory);
                     grace.OnConnectionLost();
                     _isUnresponsive = false;
@@ -121,7 +126,7 @@ internal sealed class KeeperSession(
 
         await using (link)
         {
-            var commands = feed.ResetCommandQueue();
+            var commands = keeper.Commands.Reset();
             if (!await link.SendAsync(KeeperCommand.Hello.Create(node, incarnationId, DaemonVersion.Text), cancellationToken)) return false;
             await using var events = link.ReadAsync(cancellationToken).GetAsyncEnumerator(cancellationToken);
             if (!await ReadDuringHandshakeAsync(events, grace, cancellationToken)) return false;
@@ -146,8 +151,8 @@ internal sealed class KeeperSession(
     private async Task RefuseAsync(IAsyncEnumerator<KeeperEvent> events, KeeperGracePeriod grace, CancellationToken cancellationToken)
     {
         KeeperSessionLog.KeeperTooOld(logger, node);
-        feed.IsKeeperRefused = true;
-        while (feed.IsKeeperRefused) feed.IsKeeperRefused = await ReadDuringHandshakeAsync(events, grace, cancellationToken);
+        keeper.Status.IsRefused = true;
+        while (keeper.Status.IsRefused) keeper.Status.IsRefused = await ReadDuringHandshakeAsync(events, grace, cancellationToken);
     }
 
     /// <summary>Exchanges commands and events with a keeper that has completed the handshake, until the connection is lost.</summary>
@@ -157,14 +162,14 @@ internal sealed class KeeperSession(
     {
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         var clusterState = CreateStatePublisher?.Invoke(link);
-        var balancers = new KeeperBalancerClient(link, self, host, feed.StateHistory, GetConfiguredResources, ResolvePath);
-        var routers = new RouterPublisher(link, self, host, feed.StateHistory, GetConfiguredResources, ResolvePath);
+        var balancers = new KeeperBalancerClient(link, self, host, resources, GetConfiguredResources, ResolvePath);
+        var routers = new RouterPublisher(link, self, host, resources, GetConfiguredResources, ResolvePath);
         if (inventory.HasRouters) routers.KeeperHasRouters = true;
         var firstProbe = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        var watchdogController = new KeeperWatchdogClient(node, link, host, feed, watchdog, logger, time);
-        var monitor = new KeeperMonitor(link, host, feed, self, StartupResources, clusterState, routers, time);
-        feed.ProbeClient.OnConnected(link.SendAsync);
-        feed.FencingClient.OnConnected(link.SendAsync);
+        var watchdogController = new KeeperWatchdogClient(node, link, host, keeper.Status, watchdog, logger, time);
+        var monitor = new KeeperMonitor(link, host, keeper.Status, resources, self, StartupResources, clusterState, routers, time);
+        keeper.Probes.OnConnected(link.SendAsync);
+        keeper.Fencing.OnConnected(link.SendAsync);
         List<Task> work =
         [
             StopDaemonOnFailure(ForwardCommandsAsync(link, commands, clusterState, routers, balancers, inventory, ended.Token)),
@@ -187,8 +192,8 @@ internal sealed class KeeperSession(
 
             // Not awaited, so that keeper events are still processed meanwhile.
             if (events.Current is KeeperEvent.Leaving) work.Add(StopDaemonOnFailure(HandleKeeperShutdownAsync(link, ended.Token)));
-            else if (events.Current is KeeperEvent.ProbeResult probed) feed.ProbeClient.HandleResponse(probed);
-            else if (events.Current is KeeperEvent.FenceResult powered) feed.FencingClient.HandleResponse(powered);
+            else if (events.Current is KeeperEvent.ProbeResult probed) keeper.Probes.HandleResponse(probed);
+            else if (events.Current is KeeperEvent.FenceResult powered) keeper.Fencing.HandleResponse(powered);
             else if (events.Current is KeeperEvent.ServersObserved servers) await balancers.ReportAsync(servers, cancellationToken);
             else if (events.Current is KeeperEvent.ScanResult seen)
                 await host.InvokeAsync(loop => HandleScanResult(loop, seen, firstProbe), cancellationToken);
@@ -198,8 +203,8 @@ internal sealed class KeeperSession(
         }
 
         await HandleBatchAsync(batch, cancellationToken);
-        feed.ProbeClient.OnDisconnected();
-        feed.FencingClient.OnDisconnected();
+        keeper.Probes.OnDisconnected();
+        keeper.Fencing.OnDisconnected();
         await ended.CancelAsync();
         await Task.WhenAll(work);
         // Must follow this connection's last event and precede the next connection's first command.
@@ -207,10 +212,10 @@ internal sealed class KeeperSession(
     }
 
     /// <param name="firstProbe">Completed here if there is no probe to wait for.</param>
-    private void BeginProbing(RingLoop loop, KeeperEvent.Inventory keeper, TaskCompletionSource firstProbe)
+    private void BeginProbing(RingLoop loop, KeeperEvent.Inventory inventory, TaskCompletionSource firstProbe)
     {
-        var scans = feed.OnKeeperConnected();
-        loop.Node.SetKeeperCanSuspend(true, keeper.SupportsTimedPolicies);
+        var scans = keeper.Link.OnConnected();
+        loop.Node.SetKeeperCanSuspend(true, inventory.SupportsTimedPolicies);
         loop.Node.OnKeeperConnected(loop.Now, loop);
         if (scans.IsProbeInFlight) return;
         firstProbe.SetResult();
@@ -219,8 +224,8 @@ internal sealed class KeeperSession(
 
     private void HandleScanResult(RingLoop loop, KeeperEvent.ScanResult scan, TaskCompletionSource firstProbe)
     {
-        feed.ScanWarnings = scan.Remarks ?? [];
-        if (feed.ScanClient?.HandleResult(scan) is not { } result) return;
+        keeper.Status.ScanWarnings = scan.Remarks ?? [];
+        if (keeper.Link.Scans?.HandleResult(scan) is not { } result) return;
         loop.Node.OnActivityProbeResult(loop.Now, result, loop);
         firstProbe.TrySetResult();
     }
@@ -231,7 +236,7 @@ internal sealed class KeeperSession(
         {
             var timer = new HousekeepingTimer(KeeperScanClient.TickInterval, time);
             while (await timer.WaitForNextTickAsync(cancellationToken))
-                await host.InvokeAsync(_ => feed.ScanClient?.OnTick(), cancellationToken);
+                await host.InvokeAsync(_ => keeper.Link.Scans?.OnTick(), cancellationToken);
         }
         catch (Exception exception) when (exception is OperationCanceledException or RingStoppedException)
         {
@@ -241,7 +246,7 @@ internal sealed class KeeperSession(
 
     private void EndConnection(RingLoop loop)
     {
-        feed.OnKeeperLost();
+        keeper.Link.OnLost();
         loop.Node.OnKeeperLost();
     }
 
@@ -273,7 +278,7 @@ internal sealed class KeeperSession(
 
     private async Task ForwardCommandsAsync(
         KeeperConnection link, ChannelReader<KeeperCommand> commands, ClusterStatePublisher? clusterState, RouterPublisher routers,
-        KeeperBalancerClient balancers, KeeperEvent.Inventory keeper, CancellationToken cancellationToken)
+        KeeperBalancerClient balancers, KeeperEvent.Inventory inventory, CancellationToken cancellationToken)
     {
         try
         {
@@ -285,7 +290,7 @@ internal sealed class KeeperSession(
                 while (commands.TryRead(out var command))
                 {
                     // The successor of a keeper of release 0.1.0 gets the checks when it connects.
-                    if (command is not KeeperCommand.SetChecks || keeper.SupportsCheckChanges) batch.Add(AddEnvironment(command));
+                    if (command is not KeeperCommand.SetChecks || inventory.SupportsCheckChanges) batch.Add(AddEnvironment(command));
                 }
 
                 if (clusterState is not null
@@ -317,8 +322,9 @@ internal sealed class KeeperSession(
         }
     }
 
-    private KeeperCommand AddEnvironment(KeeperCommand command) => ResourceEnvironment.AddTo(
-        command, new LocalFacts(node, self.Value, GetStateId, ResolvePath), GetConfiguredResources());
+    private KeeperCommand AddEnvironment(KeeperCommand command) => command is KeeperCommand.OrderCopy order
+        ? AgentNotification.AddNodeNames(order, GetNodeName)
+        : ResourceEnvironment.AddTo(command, new LocalFacts(node, self.Value, GetStateId, ResolvePath), GetConfiguredResources());
 
     /// <summary>
     /// Handles a permanent keeper shutdown: stops its resources so that they start on other nodes. Resources that an operator put on hold
@@ -330,7 +336,7 @@ internal sealed class KeeperSession(
         {
             KeeperSessionLog.ShuttingDown(logger, node);
             await host.InvokeAsync(loop => loop.Node.OnKeeperEvent(loop.Now, new KeeperEvent.Leaving(), loop), cancellationToken);
-            await feed.WaitUntilResourcesStoppedAsync(host, cancellationToken);
+            await ShutdownHandover.WaitUntilResourcesStoppedAsync(host, resources, cancellationToken);
             await link.SendAsync(new KeeperCommand.Leave(), cancellationToken);
         }
         catch (Exception exception) when (exception is OperationCanceledException or RingStoppedException)
@@ -363,7 +369,7 @@ internal sealed class KeeperSession(
     private Task ReportInventoryAsync(KeeperEvent.Inventory holding, KeeperWatchdogClient watchdog, CancellationToken cancellationToken)
     {
         KeeperSessionLog.Connected(logger, node, directory, holding.Resources.Count(static run => !run.HasEnded));
-        feed.SetKeeperStatus(true, holding.Version);
+        keeper.Status.SetResponding(true, holding.Version);
         return host.InvokeAsync(loop => ReportKeeperState(loop, holding, watchdog), cancellationToken);
     }
 
@@ -374,7 +380,7 @@ internal sealed class KeeperSession(
         KeeperEvent[] keeperEvents = [.. batch];
         batch.Clear();
         foreach (var stopped in keeperEvents.OfType<KeeperEvent.Stopped>().Where(static stopped => stopped.Failed))
-            KeeperSessionLog.ResourceFailed(logger, node, stopped.Name, stopped.Reason);
+            ResourceLog.ResourceFailed(logger, node, stopped.Name, stopped.Reason);
         return host.InvokeAsync(loop => loop.Node.OnKeeperEvents(loop.Now, keeperEvents, loop), cancellationToken);
     }
 
@@ -407,8 +413,8 @@ internal sealed class KeeperSession(
     {
         watchdog.ReportTimeout(loop);
         var runs = holding.Resources.Select(run => run.CoveredAtNs is { } at ? run with { CoveredAtNs = ToNodeTime(loop, at) } : run);
-        loop.Node.OnKeeperInventory(loop.Now, [.. runs], feed.Consumers?.HeldResources ?? [], loop);
-        foreach (var confirmation in feed.TakeRecoveredConfirmations())
+        loop.Node.OnKeeperInventory(loop.Now, [.. runs], keeper.Link.Consumers?.HeldResources ?? [], loop);
+        foreach (var confirmation in keeper.TakeRecoveredConfirmations())
             loop.Node.Operate(loop.Now, ToOperation(confirmation), loop);
         _firstReport.TrySetResult();
     }

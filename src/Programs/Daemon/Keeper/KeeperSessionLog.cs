@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Logging;
 
-namespace Membership.Daemon.Resources;
+namespace Membership.Daemon.Keeper;
 
 /// <summary>The log messages about the local keeper.</summary>
 internal static partial class KeeperSessionLog
@@ -18,9 +18,6 @@ internal static partial class KeeperSessionLog
         "Node {Node}: no keeper is responding in {Directory}. No resource can start on this node, and its resources cannot move until the "
         + "keeper confirms that they have stopped. Start membership-keeper or read its log.")]
     public static partial void Unresponsive(ILogger logger, string node, string directory);
-
-    [LoggerMessage(EventId = 5004, Level = LogLevel.Warning, Message = "Node {Node}: resource {Resource} failed on this node: {Reason}")]
-    public static partial void ResourceFailed(ILogger logger, string node, string resource, string reason);
 
     [LoggerMessage(EventId = 5010, Level = LogLevel.Warning, Message = "Node {Node}: resource {Resource} is unhealthy: {Reason}")]
     public static partial void ResourceUnhealthy(ILogger logger, string node, string resource, string reason);

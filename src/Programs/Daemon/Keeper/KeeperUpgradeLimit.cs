@@ -1,7 +1,7 @@
 using Membership.KeeperContract;
 using Membership.Quorum;
 
-namespace Membership.Daemon.Resources;
+namespace Membership.Daemon.Keeper;
 
 /// <summary>
 /// Decides whether the local keeper holds back an upgrade beyond the oldest protocol version. While the keeper is too old for this

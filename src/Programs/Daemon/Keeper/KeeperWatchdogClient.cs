@@ -3,7 +3,7 @@ using Membership.Daemon.Ring;
 using Membership.KeeperContract;
 using Microsoft.Extensions.Logging;
 
-namespace Membership.Daemon.Resources;
+namespace Membership.Daemon.Keeper;
 
 /// <summary>
 /// Asks the keeper to arm this host's configured watchdog, and notifies the node when the watchdog can be relied on. An instance lasts for
@@ -12,14 +12,14 @@ namespace Membership.Daemon.Resources;
 /// <param name="node">The name of the local node.</param>
 /// <param name="link">The connection to the keeper.</param>
 /// <param name="host">Runs work on the ring thread, which announces the watchdog to the other members.</param>
-/// <param name="feed">Stores the keeper's watchdog status for status output.</param>
+/// <param name="keeperStatus">Stores the keeper's watchdog status for status output.</param>
 /// <param name="getConfiguredWatchdog">Returns the watchdog settings from the active configuration, or null if there are none.</param>
 /// <param name="time">The clock that schedules the checks for changed settings.</param>
 internal sealed class KeeperWatchdogClient(
     string node,
     KeeperConnection link,
     RingHost host,
-    ResourceOutputRouter feed,
+    KeeperStatus keeperStatus,
     Func<WatchdogConfiguration?> getConfiguredWatchdog,
     ILogger logger,
     TimeProvider time)
@@ -40,7 +40,7 @@ internal sealed class KeeperWatchdogClient(
     public async Task HandleStatusAsync(KeeperEvent.WatchdogStatus status, CancellationToken cancellationToken)
     {
         Volatile.Write(ref _timeoutMs, status.WatchdogMs);
-        feed.WatchdogStatus = status;
+        keeperStatus.Watchdog = status;
         if (status.WatchdogMs > 0) KeeperSessionLog.WatchdogArmed(logger, node, status.Reason);
         else if (getConfiguredWatchdog() is not null) KeeperSessionLog.WatchdogUnusable(logger, node, status.Reason);
         await host.InvokeAsync(ReportTimeout, cancellationToken);

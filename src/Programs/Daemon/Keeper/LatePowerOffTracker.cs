@@ -1,7 +1,7 @@
 using Membership.KeeperContract;
 using Membership.Settings;
 
-namespace Membership.Daemon.Resources;
+namespace Membership.Daemon.Keeper;
 
 /// <summary>Detects fence devices that cut the power only after the fencing attempt had ended. Thread-safe.</summary>
 /// <param name="time">The clock that measures the delay.</param>

@@ -1,6 +1,6 @@
 using Membership.Failover;
 
-namespace Membership.Daemon.Resources;
+namespace Membership.Daemon.Keeper;
 
 /// <summary>
 /// Tracks which probes count as failed. After its first result, a probe changes state only after <c>fall</c> or <c>rise</c> equal results

@@ -1,8 +1,9 @@
+using Membership.Daemon.Resources;
 using Membership.Daemon.Ring;
 using Membership.Failover;
 using Membership.Links;
 
-namespace Membership.Daemon.Resources;
+namespace Membership.Daemon.Keeper;
 
 /// <summary>
 /// Runs the probes (health checks) of all resources on this host, including resources that run elsewhere, and reports the failing probes to

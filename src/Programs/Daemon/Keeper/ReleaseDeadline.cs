@@ -1,6 +1,6 @@
 using Membership.Failover;
 
-namespace Membership.Daemon.Resources;
+namespace Membership.Daemon.Keeper;
 
 /// <summary>Decides how long a stopping daemon waits for its resources to stop. The keeper enforces the timeout of each stop.</summary>
 internal sealed class ReleaseDeadline(IReadOnlyList<ResourceSpec> resources)

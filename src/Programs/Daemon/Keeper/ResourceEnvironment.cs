@@ -3,7 +3,7 @@ using Membership.KeeperContract;
 using Membership.ResourceTypes;
 using Membership.Settings;
 
-namespace Membership.Daemon.Resources;
+namespace Membership.Daemon.Keeper;
 
 /// <summary>Adds the facts about this node to the settings in a command for the keeper.</summary>
 /// <remarks>

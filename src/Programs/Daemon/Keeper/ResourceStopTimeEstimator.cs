@@ -1,7 +1,7 @@
 using Membership.Failover;
 using Membership.ResourceTypes;
 
-namespace Membership.Daemon.Resources;
+namespace Membership.Daemon.Keeper;
 
 /// <summary>Computes how long stopping a set of resources can take.</summary>
 internal static class ResourceStopTimeEstimator

@@ -1,10 +1,11 @@
 using System.Threading.Channels;
+using Membership.Daemon.Resources;
 using Membership.Daemon.Ring;
 using Membership.Failover;
 using Membership.KeeperContract;
 using Membership.Links;
 
-namespace Membership.Daemon.Resources;
+namespace Membership.Daemon.Keeper;
 
 /// <summary>Keeps the keeper's list of VRRP and CARP routers current, for one connection.</summary>
 /// <param name="getConfigured">Returns the resources in this node's file. They apply until the cluster has a resource table.</param>

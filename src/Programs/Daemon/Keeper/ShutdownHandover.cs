@@ -1,10 +1,11 @@
 using Membership.Configuration;
+using Membership.Daemon.Resources;
 using Membership.Daemon.Ring;
 using Membership.KeeperContract;
 using Membership.Quorum;
 using Microsoft.Extensions.Logging;
 
-namespace Membership.Daemon.Resources;
+namespace Membership.Daemon.Keeper;
 
 /// <summary>
 /// Hands over this node's resources when the daemon shuts down. They either keep running for the next daemon run to adopt, or stop so that
@@ -12,12 +13,13 @@ namespace Membership.Daemon.Resources;
 /// </summary>
 /// <param name="node">The name of the local node.</param>
 /// <param name="host">Runs work on the ring thread.</param>
-/// <param name="feed">Writes the lease that the keeper reads.</param>
+/// <param name="keeper">Writes the lease that the keeper reads.</param>
 /// <param name="deadline">Limits the wait for the resources to stop.</param>
 /// <param name="configuration">The active configuration.</param>
 /// <param name="logger">Logs what happens to the resources.</param>
 internal sealed class ShutdownHandover(
-    string node, RingHost host, ResourceOutputRouter feed, ReleaseDeadline deadline, ClusterConfiguration configuration, ILogger logger)
+    string node, RingHost host, LocalKeeper keeper, ResourceHistory resources, ReleaseDeadline deadline,
+    ClusterConfiguration configuration, ILogger logger)
 {
     /// <summary>
     /// How long resources keep running during a systemd restart. The next daemon starts immediately, but this one may need time to finish
@@ -90,6 +92,14 @@ internal sealed class ShutdownHandover(
         {
             // The ring thread has stopped, so no handover is possible. The keeper stops the resources when the lease expires.
         }
+    }
+
+    /// <summary>Waits until all local resources have stopped, except those that an operator put on hold.</summary>
+    public static async Task WaitUntilResourcesStoppedAsync(RingHost host, ResourceHistory resources, CancellationToken cancellationToken)
+    {
+        for (var revision = resources.LastRevision;
+            !await host.QueryAsync(static ring => ring.Node.HasReleasedResources, cancellationToken); revision = resources.LastRevision)
+            await resources.WaitForNewerRevisionAsync(revision, cancellationToken);
     }
 
     /// <summary>Tells the other members that this node stops for good, so that they neither wait for it nor fence it.</summary>
@@ -212,7 +222,9 @@ internal sealed class ShutdownHandover(
     private bool TryExtendLease(RingLoop loop, long until)
     {
         if (!loop.Node.IsRestartAcknowledged) return false;
-        feed.WriteFinalLease(until, mayOthersAct: configuration.Quorum.Witness is not null);
+        // With a witness, a node that was confirmed down could be powered on and gain quorum before the next daemon starts.
+        if (configuration.Quorum.Witness is not null) keeper.DiscardConfirmations();
+        keeper.Lease.WriteFinal(until);
         return true;
     }
 
@@ -223,8 +235,8 @@ internal sealed class ShutdownHandover(
         var (since, releasing) = (TimeProvider.System.GetTimestamp(), ReleaseAsync(release, limit.Token));
         while (await Task.WhenAny(releasing, Task.Delay(DeadlineCheckInterval, TimeProvider.System)) != releasing)
         {
-            var hasFailedStop = feed.StateHistory.Current?.State is { } state && ReleaseDeadline.HasFailedStop(state);
-            if (deadline.HasPassed(TimeProvider.System.GetElapsedTime(since), feed.IsKeeperResponding != false, hasFailedStop)
+            var hasFailedStop = resources.Current?.State is { } state && ReleaseDeadline.HasFailedStop(state);
+            if (deadline.HasPassed(TimeProvider.System.GetElapsedTime(since), keeper.Status.IsResponding != false, hasFailedStop)
                 || host.Completion.IsCompleted)
                 await limit.CancelAsync();
         }
@@ -237,7 +249,7 @@ internal sealed class ShutdownHandover(
         try
         {
             await host.InvokeAsync(release, cancellationToken);
-            await feed.WaitUntilResourcesStoppedAsync(host, cancellationToken);
+            await WaitUntilResourcesStoppedAsync(host, resources, cancellationToken);
         }
         catch (OperationCanceledException)
         {

@@ -1,5 +1,6 @@
 using Membership.Configuration;
 using Membership.Daemon.Configuration;
+using Membership.Daemon.Keeper;
 using Membership.Daemon.Metrics;
 using Membership.Daemon.Reconfiguration;
 using Membership.Daemon.Resources;
@@ -13,7 +14,6 @@ namespace Membership.Daemon.Problems;
 /// <param name="configuration">The active configuration.</param>
 /// <param name="status">Fetches a snapshot from the ring thread.</param>
 /// <param name="quorumStates">Provides the quorum state.</param>
-/// <param name="resources">Provides the state of the resources and of the local keeper.</param>
 /// <param name="process">Samples measurements of this process.</param>
 /// <param name="hostInspector">Collects facts about this host.</param>
 /// <param name="formatter">Formats quorum messages and replaces node ids in them with node names.</param>
@@ -25,7 +25,9 @@ internal sealed class ProblemFactsCollector(
     CurrentConfiguration configuration,
     RingSnapshotSource<RingSnapshot> status,
     QuorumHistory quorumStates,
-    ResourceOutputRouter resources,
+    ResourceHistory resources,
+    KeeperStatus keeper,
+    KeeperFencingClient fencing,
     Func<ProcessMetricsSnapshot> process,
     HostInspector hostInspector,
     QuorumProtoMapper formatter,
@@ -49,11 +51,11 @@ internal sealed class ProblemFactsCollector(
     /// </remarks>
     public int GetLocalStateHash() =>
         HashCode.Combine(
-            (hostInspector.FreeSpaceLevel, Disk?.IsHung), resources.IsKeeperResponding,
-            resources.IsKeeperFrozen,
+            (hostInspector.FreeSpaceLevel, Disk?.IsHung), keeper.IsResponding,
+            keeper.IsFrozen,
             (hostInspector.ConfigurationWriteTime, hostInspector.DirectoryWriteTime, NextStart?.GetKeyFileStamp()),
             hostInspector.CompletedAgentQueries, reload.ReloadCount, configuration.ResolvedNames,
-            resources.ScanWarnings.Aggregate(0, static (hash, remark) => HashCode.Combine(hash, remark.Name, remark.Kind)));
+            keeper.ScanWarnings.Aggregate(0, static (hash, remark) => HashCode.Combine(hash, remark.Name, remark.Kind)));
 
     /// <summary>Collects the current facts. Waits at most <see cref="RingSnapshotSource{T}.QueryTimeout"/> for the ring thread.</summary>
     public async Task<ProblemFacts> CollectAsync(CancellationToken cancellationToken)
@@ -65,7 +67,7 @@ internal sealed class ProblemFactsCollector(
         var managed = registry.ReadManagedReports().ToDictionary();
         if (directory.IsManaged) managed[self.Id] = new() { BackupUnixMs = directory.ReadBackupDate()?.ToUnixTimeMilliseconds() ?? 0 };
         return new ProblemFacts(
-            activeConfiguration, self, ring, isFresh, quorumStates.Current?.State ?? ring?.Quorum, resources.StateHistory.Current,
+            activeConfiguration, self, ring, isFresh, quorumStates.Current?.State ?? ring?.Quorum, resources.Current,
             process(), formatter)
         {
             Host = hostFacts,
@@ -80,20 +82,20 @@ internal sealed class ProblemFactsCollector(
             SettingsAwaitingRestart = reload.SettingsAwaitingRestart,
             IsReloadNeeded = hostFacts.ConfigurationText is { } text
                 && _isFileChanged.Get(text, reload.LastValidFile, loaded => text != EffectiveConfiguration.FormatForComparison(loaded)),
-            Keeper = resources.IsKeeperResponding is { } answers
-                ? new KeeperFacts(answers, resources.KeeperVersion)
+            Keeper = keeper.IsResponding is { } answers
+                ? new KeeperFacts(answers, keeper.Version)
                 {
-                    IsFrozen = resources.IsKeeperFrozen,
-                    IsRefused = resources.IsKeeperRefused,
-                    ScanWarnings = resources.ScanWarnings,
-                    Watchdog = resources.WatchdogStatus,
+                    IsFrozen = keeper.IsFrozen,
+                    IsRefused = keeper.IsRefused,
+                    ScanWarnings = keeper.ScanWarnings,
+                    Watchdog = keeper.Watchdog,
                 }
                 : null,
             // Not null: checked by the Where clause.
             UnresponsiveFenceDevices = activeConfiguration.Nodes.Select(static node => node.Name)
-                .Where(name => resources.FencingClient.GetLastResult(name)?.UnresponsiveDevices is not null)
-                .ToDictionary(static name => name, name => resources.FencingClient.GetLastResult(name)!.UnresponsiveDevices!),
-            LatePowerOffs = resources.FencingClient.LatePowerOffs.DelaysByNode,
+                .Where(name => fencing.GetLastResult(name)?.UnresponsiveDevices is not null)
+                .ToDictionary(static name => name, name => fencing.GetLastResult(name)!.UnresponsiveDevices!),
+            LatePowerOffs = fencing.LatePowerOffs.DelaysByNode,
             HostNameFaults = configuration.ResolvedNames.Faults,
             ClockOffsets = registry.ClockOffsets,
             AlertFailures = registry.AlertFailures,

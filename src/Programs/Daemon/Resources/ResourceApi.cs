@@ -19,14 +19,14 @@ namespace Membership.Daemon.Resources;
 /// <summary>Implements ResourceService from proto/membership/v1/resources.proto.</summary>
 /// <param name="operations">Submits operator commands through the ring.</param>
 /// <param name="configuration">The active configuration, used to look up nodes.</param>
-/// <param name="feed">Provides the resource state from the ring thread.</param>
+/// <param name="resourceStates">Provides the resource state from the ring thread.</param>
 /// <param name="mapper">Converts the resource state to API messages.</param>
 /// <param name="quorumText">Replaces node ids with names in messages.</param>
 /// <param name="getQuorum">Returns the current quorum state.</param>
 internal sealed class ResourceApi(
     ResourceOperationSubmitter operations,
     CurrentConfiguration configuration,
-    ResourceOutputRouter feed,
+    ResourceHistory resourceStates,
     ResourceStateMapper mapper,
     QuorumProtoMapper quorumText,
     Func<QuorumState?> getQuorum) : Proto.ResourceService.ResourceServiceBase
@@ -44,6 +44,9 @@ internal sealed class ResourceApi(
     /// <summary>Returns the content of this node's configuration file.</summary>
     public Func<byte[]> ReadFile { get; init; } = static () => [];
 
+    /// <summary>Returns the runner of the resources that clients serve, or null if this node has none.</summary>
+    public Func<ConsumerResourceRunner?> GetConsumers { get; init; } = static () => null;
+
     private ResourceSnapshot Current => operations.Current;
 
     public override Task<Proto.GetResourcesResponse> GetResources(Proto.GetResourcesRequest request, ServerCallContext context) =>
@@ -57,7 +60,7 @@ internal sealed class ResourceApi(
         {
             var known = Current;
             await responseStream.WriteAsync(new Proto.WatchResourcesResponse { Table = mapper.ToProto(known) }, context.CancellationToken);
-            await feed.StateHistory.WaitForNewerRevisionAsync(known.Revision, context.CancellationToken);
+            await resourceStates.WaitForNewerRevisionAsync(known.Revision, context.CancellationToken);
         }
     }
 
@@ -317,7 +320,7 @@ internal sealed class ResourceApi(
                 "NO_CONSUMER",
                 $"resource {name} is of type {type}, which the cluster starts itself. "
                 + $"Clients can serve only resources of type {ResourceDescriptor.For<ConsumerSettings>().Name}.");
-        return feed.Consumers
+        return GetConsumers()
             ?? throw RichError
                 .Of(
                     StatusCode.FailedPrecondition, "NO_RESOURCES_HERE",

@@ -8,9 +8,9 @@ namespace Membership.Daemon.Resources;
 
 /// <summary>Submits operator commands through the ring and waits until they have been applied in the total order.</summary>
 /// <param name="host">Runs work on the ring thread.</param>
-/// <param name="feed">Provides the resource state from the ring thread.</param>
+/// <param name="resourceStates">Provides the resource state from the ring thread.</param>
 /// <param name="time">The clock for the timeout.</param>
-internal sealed class ResourceOperationSubmitter(RingHost host, ResourceOutputRouter feed, TimeProvider time)
+internal sealed class ResourceOperationSubmitter(RingHost host, ResourceHistory resourceStates, PendingChanges pending, TimeProvider time)
 {
     /// <summary>The time after which an operation's outcome is reported as unknown. The call's own deadline may be shorter.</summary>
     private static readonly TimeSpan OperationTimeout = TimeSpan.FromSeconds(30);
@@ -18,7 +18,7 @@ internal sealed class ResourceOperationSubmitter(RingHost host, ResourceOutputRo
     private static readonly ResourceSnapshot Unknown = new(FailoverState.Unknown, 0, 0);
 
     /// <summary>The current resource state.</summary>
-    public ResourceSnapshot Current => feed.StateHistory.Current ?? Unknown;
+    public ResourceSnapshot Current => resourceStates.Current ?? Unknown;
 
     /// <summary>Submits an operation and returns the resource state right after it was applied.</summary>
     /// <param name="operation">The operation to submit.</param>
@@ -56,7 +56,7 @@ internal sealed class ResourceOperationSubmitter(RingHost host, ResourceOutputRo
         }
         finally
         {
-            feed.PendingOperations.Unregister(number);
+            pending.Unregister(number);
         }
 
         return Current;
@@ -72,9 +72,9 @@ internal sealed class ResourceOperationSubmitter(RingHost host, ResourceOutputRo
     {
         var next = loop.Node.Replication.NextOperationNumber;
         // Register first: a single node applies the operation synchronously in the next line.
-        var done = feed.PendingOperations.Register(next);
+        var done = pending.Register(next);
         if (loop.Node.Operate(loop.Now, operation, loop) == next) return (next, done);
-        feed.PendingOperations.Unregister(next);
+        pending.Unregister(next);
         throw RichError
             .Of(
                 StatusCode.ResourceExhausted, "TOO_MANY_OPERATIONS",

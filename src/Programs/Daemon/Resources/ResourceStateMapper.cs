@@ -40,6 +40,14 @@ internal sealed class ResourceStateMapper(CurrentConfiguration configuration, Qu
         };
     }
 
+    /// <summary>Returns a member's transient attributes. Outside a primary view they are out of date, so there are none.</summary>
+    public static Dictionary<string, string> GetTransientAttributes(FailoverState state, NodeId node) =>
+        state.IsPrimary && state.Attributes.TryGetValue(node, out var attributes)
+            ? attributes.DistinctBy(static each => each.Name)
+                .TakeLast(TransientAttributeLimits.CountMax)   // the daemon's own mark may exceed the limit
+                .ToDictionary(static each => each.Name, static each => each.Value)
+            : [];
+
     /// <summary>
     /// Adjusts a resource's status to what this node can know. Without quorum, another partition may have taken the resource over. A local
     /// instance is suspended or stopped when the lease expires, and is shown so once the keeper has confirmed that.
@@ -215,7 +223,7 @@ internal sealed class ResourceStateMapper(CurrentConfiguration configuration, Qu
         LeftCleanly = known.State.LeftCleanly.Contains(node),
         MissingSinceUnixMs = GetMissingSince(known, node)?.ToUnixTimeMilliseconds() ?? 0,
         Attributes = { configuration.Value.FindNode(node)?.Attributes.ToDictionary() ?? [] },
-        TransientAttributes = { KeeperClusterState.GetTransientAttributes(known.State, node) },
+        TransientAttributes = { GetTransientAttributes(known.State, node) },
     };
 
     /// <summary>

@@ -8,7 +8,7 @@ namespace Membership.Daemon.Web;
 /// <summary>Provides the current cluster snapshot for the read-only web page.</summary>
 /// <param name="node">The local node.</param>
 /// <param name="status">Queries the cluster status.</param>
-/// <param name="feed">Provides the resource state.</param>
+/// <param name="resourceStates">Provides the resource state.</param>
 /// <param name="json">Serializes the snapshot.</param>
 /// <param name="getChangeCount">
 /// Returns a change counter. While the counter is unchanged, the cached snapshot is reused and the ring thread gets only a liveness check.
@@ -16,7 +16,7 @@ namespace Membership.Daemon.Web;
 internal sealed class PageSnapshotSource(
     DaemonContext node,
     Func<CancellationToken, Task<GetStatusResponse>> status,
-    ResourceOutputRouter feed,
+    ResourceHistory resourceStates,
     WebPageJsonSerializer json,
     Func<int> getChangeCount)
 {
@@ -37,7 +37,7 @@ internal sealed class PageSnapshotSource(
         if (_cached is var (last, lastCount) && lastCount == count && last.Age < CacheMaxAge && await IsRingThreadRespondingAsync())
             return last;
         var now = await status(CancellationToken.None);
-        var resources = feed.StateHistory.Current is { } known ? _resources.ToProto(known) : new ResourceTable();
+        var resources = resourceStates.Current is { } known ? _resources.ToProto(known) : new ResourceTable();
         var quorum = node.QuorumHistory.Current is { } quorumState ? node.QuorumFormatter.ToProto(quorumState) : null;
         var snapshot = new PageSnapshot(now, json.SerializeSnapshot(now, resources, quorum));
         _cached = PageSnapshot.IsStalled(now) ? null : (snapshot, count);

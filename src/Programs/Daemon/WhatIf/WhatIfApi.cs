@@ -22,8 +22,9 @@ namespace Membership.Daemon.WhatIf;
 /// that copy.
 /// </summary>
 /// <param name="node">The local node.</param>
-/// <param name="feed">Provides the current resource state.</param>
-internal sealed class WhatIfApi(DaemonContext node, ResourceOutputRouter feed) : Proto.WhatIfService.WhatIfServiceBase, IDaemonModule
+/// <param name="resourceStates">Provides the current resource state.</param>
+internal sealed class WhatIfApi(DaemonContext node, ResourceHistory resourceStates)
+    : Proto.WhatIfService.WhatIfServiceBase, IDaemonModule
 {
     private static readonly ResourceSnapshot NoResources = new(FailoverState.Unknown, 0, 0);
 
@@ -54,7 +55,7 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceOutputRouter feed) :
                         (ring.Node.LastQuorumDecisionInput, ring.Node.FailoverForecast, ring.Node.Links.GetPeerStatuses(ring.Now)),
                     cancellationToken)
                 .WithStoppedAsRpcError();
-            var known = feed.StateHistory.Current ?? NoResources;
+            var known = resourceStates.Current ?? NoResources;
             var scenario = WhatIfScenario.Parse(
                 request.Suppositions, number => ApiErrors.FindNode(node.CurrentConfiguration.Value, number),
                 (nodeId, failedLinks) => GetRemainingLinks(peers, nodeId, failedLinks), NameOf);

@@ -90,13 +90,13 @@ internal sealed class StatusChanged(int host, NodeStatus status) : Event
 }
 
 /// <summary>A run of a fence agent for one incarnation of a daemon. The agent is killed at the deadline.</summary>
-internal sealed class FenceRequest(ActorId sender, uint incarnation, FenceOrder order, Instant deadline) : Event
+internal sealed class FenceRequest(ActorId sender, uint incarnation, KeeperCommand.FenceOrder order, Instant deadline) : Event
 {
     public ActorId Sender => sender;
 
     public uint Incarnation => incarnation;
 
-    public FenceOrder Order => order;
+    public KeeperCommand.FenceOrder Order => order;
 
     public Instant Deadline => deadline;
 }

@@ -11,6 +11,7 @@ internal sealed class KeeperDriver : ISupervisorEffects
     private readonly NodeActor _host;
     private readonly Supervisor _core;
     private readonly List<ModelResource> _resources = [];
+    private readonly List<string> _scanTargets = [];
     private readonly Queue<Action> _inputs = new();
     private long _expiryCount;
 
@@ -62,10 +63,12 @@ internal sealed class KeeperDriver : ISupervisorEffects
         FeedResults();
     }
 
-    public void Probe(ActivityProbe probe)
+    public void AddScanTarget(string name) => _scanTargets.Add(name);
+
+    public void Scan(ulong number)
     {
-        var inactive = probe.Resources.Select(spec => spec.Name).Where(name => !_core.Holds(name));
-        var result = new ActivityProbeResult(probe.Number, [.. inactive], []);
+        var result = new ActivityProbeResult(number, [.. _scanTargets.Where(name => !_core.Holds(name))], []);
+        _scanTargets.Clear();
         _host.Daemon?.Post(daemon => daemon.Node.OnActivityProbeResult(_host.Now, result, daemon));
     }
 

@@ -189,12 +189,17 @@ internal sealed class NodeDriver : INodeEffects, INodeObserver, IKeeperLink, IDi
 
     IKeeperLink INodeObserver.Keeper => this;
 
-    public void OrderCopy(string name, ulong startNumber, ulong number, CopyOrder order) =>
-        throw new NotSupportedException("the model has no resources with roles");
-
-    public void Send(KeeperCommand command) => _host.Keeper.Execute(command);
-
-    public void RunActivityProbe(ActivityProbe probe) => _host.Keeper.Probe(probe);
+    public void Send(KeeperCommand command)
+    {
+        switch (command)
+        {
+            case KeeperCommand.AddScanTarget target: _host.Keeper.AddScanTarget(target.Name); break;
+            case KeeperCommand.Scan scan: _host.Keeper.Scan(scan.Number); break;
+            case KeeperCommand.FenceOrder order: RunFenceOrder(order); break;
+            case KeeperCommand.OrderCopy: throw new NotSupportedException("the model has no resources with roles");
+            default: _host.Keeper.Execute(command); break;
+        }
+    }
 
     public void KeeperKnown()
     {
@@ -208,11 +213,11 @@ internal sealed class NodeDriver : INodeEffects, INodeObserver, IKeeperLink, IDi
         if (_isKeeperKnown) _host.Keeper.RenewLease(until);
     }
 
-    public void RunFenceOrder(FenceOrder order)
+    private void RunFenceOrder(KeeperCommand.FenceOrder order)
     {
         _host.Log($"runs the fence agent: {order.Action} n{order.Node}");
         var request = new FenceRequest(_host.Cluster.Hosts[_host.Host], Incarnation, order, Now + order.Within);
-        _host.Send(_host.Cluster.FenceDevices[Topology.HostOf(order.Node)], request);
+        _host.Send(_host.Cluster.FenceDevices[Topology.HostOf(new NodeId(order.Node))], request);
     }
 
     private void Write(Action complete) => _writes.Enqueue((Now + TimeSpan.FromMilliseconds(_host.Choose(1, 1, 1, 100)), complete));

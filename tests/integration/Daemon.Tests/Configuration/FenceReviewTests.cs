@@ -1,8 +1,8 @@
 using System.Text.RegularExpressions;
 using Membership.Configuration;
 using Membership.Daemon.Infrastructure;
+using Membership.Daemon.Keeper;
 using Membership.Daemon.Problems;
-using Membership.Daemon.Resources;
 using Membership.Daemon.Tests.Problems;
 using Membership.KeeperContract;
 using Membership.Links;

@@ -2,7 +2,9 @@ using Grpc.Core;
 using Membership.Configuration;
 using Membership.Daemon.Configuration;
 using Membership.Daemon.Fencing;
+using Membership.Daemon.Keeper;
 using Membership.Daemon.Resources;
+using Membership.Daemon.Streams;
 using Membership.Daemon.Tests.Telemetry;
 using Membership.Daemon.Views;
 using Membership.Failover;
@@ -76,13 +78,13 @@ public sealed class FencingApiTests
             node.Configuration with { Nodes = [first, first with { Name = "n2", Id = Other, FencingLevels = hasDevice ? [[Bmc]] : [] }] });
         var quorumStates = new QuorumHistory(new ViewHistory());
         quorumStates.Add(new QuorumState(null, true, 2, 2, 2, "", [], 1, false, false, default), 0, 0);
-        var feed = new ResourceOutputRouter(null);
-        feed.StateHistory.Add(
+        var states = new ResourceHistory();
+        states.Add(
             FailoverState.Unknown with { IsPrimary = true, Position = new LogPosition(1, 1), Fencing = isReachable ? [Reachable] : [] }, 0);
         return new FencingApi(
-            first.Id, new ResourceOperationSubmitter(node.Host, feed, TimeProvider.System), current, feed.StateHistory,
+            first.Id, new ResourceOperationSubmitter(node.Host, states, new PendingChanges(), TimeProvider.System), current, states,
             new FencingStateMapper(current, new QuorumProtoMapper(current, new ViewProtoMapper(current)), quorumStates, static _ => null),
-            new FenceDeviceTester(node.Host, feed.FencingClient), new FencingRequestWaiter(node.Host, feed.StateHistory),
+            new FenceDeviceTester(node.Host, new KeeperFencingClient(TimeProvider.System)), new FencingRequestWaiter(node.Host, states),
             new FencingHistory(
                 node.GetFilePath("state"), static id => $"n{id}", static () => { }, TimeProvider.System),
             TimeProvider.System);

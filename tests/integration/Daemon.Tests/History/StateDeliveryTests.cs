@@ -1,5 +1,4 @@
 using Membership.Daemon.Groups;
-using Membership.Daemon.Resources;
 using Membership.Daemon.Streams;
 using Membership.Daemon.Views;
 using Membership.Failover;
@@ -17,9 +16,8 @@ public sealed class StateDeliveryTests
         var stores = new RingEventStores(
             new DeliveryLog(), views, new QuorumHistory(views), new PendingChanges(), new GroupEventRouter(self, new GroupEventLog()),
             new ReceiptTable(1024), new MembershipStatusTracker(self));
-        using var feed = new ResourceOutputRouter(null);
         List<FailoverState> recorded = [];
-        var observer = new RingObserver(self, 1, stores, static _ => { }, resources: feed) { RecordResources = recorded.Add };
+        var observer = new RingObserver(self, 1, stores, static _ => { }) { RecordResources = recorded.Add };
         AppliedOperation[] applied = [new(self, new Operation.Leaving()), new(self, new Operation.PoweredOn(new NodeId(2)))];
         FailoverState[] states = [.. applied.Select(static each => FailoverState.Unknown with { Applied = [each] }), FailoverState.Unknown];
 
@@ -27,6 +25,6 @@ public sealed class StateDeliveryTests
         observer.OnBatchEnd();
 
         Assert.Equal(states, recorded);
-        Assert.Equal(applied, feed.StateHistory.Current?.State.Applied);
+        Assert.Equal(applied, stores.Resources.Current?.State.Applied);
     }
 }

@@ -1,6 +1,6 @@
 using Membership.Configuration;
+using Membership.Daemon.Keeper;
 using Membership.Daemon.Problems;
-using Membership.Daemon.Resources;
 using Membership.KeeperContract;
 using Microsoft.Extensions.Time.Testing;
 

@@ -1,4 +1,4 @@
-using Membership.Daemon.Resources;
+using Membership.Daemon.Keeper;
 using Membership.Failover;
 using Membership.KeeperContract;
 using Membership.Links;
@@ -82,10 +82,10 @@ public sealed class ConfirmedDownStoreTests : IDisposable
         using (var store = new ConfirmedDownStore(StoreFile, ConfirmedDownStore.GetHostBootId())) store.Save([First]);
         var lease = LeasePage.Create(Path.Combine(_directory.FullName, "lease"));
         lease.WriteDeadline(isLeaseValid ? long.MaxValue : 1);
-        using var feed =
-            new ResourceOutputRouter(lease, confirmedDown: new ConfirmedDownStore(StoreFile, ConfirmedDownStore.GetHostBootId()));
+        using var keeper =
+            new LocalKeeper(new KeeperFiles(lease, null, new ConfirmedDownStore(StoreFile, ConfirmedDownStore.GetHostBootId())));
 
-        Assert.Equal(isLeaseValid ? [First] : [], feed.TakeRecoveredConfirmations());
-        Assert.Empty(feed.TakeRecoveredConfirmations());
+        Assert.Equal(isLeaseValid ? [First] : [], keeper.TakeRecoveredConfirmations());
+        Assert.Empty(keeper.TakeRecoveredConfirmations());
     }
 }

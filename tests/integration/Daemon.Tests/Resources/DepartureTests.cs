@@ -1,3 +1,4 @@
+using Membership.Daemon.Keeper;
 using Membership.Daemon.Resources;
 using Membership.Daemon.Ring;
 using Membership.Namespaces;
@@ -19,10 +20,11 @@ public sealed class DepartureTests
         await using var cluster = await InProcessCluster.StartAsync(2, quorum: "{ mode: two-node }");
         var (staying, leaving) = (cluster[0].Host, cluster[1].Host);
         await WaitForNodeAsync(leaving, "quorum", static node => node.Quorum.IsQuorate);
-        using var feed = new ResourceOutputRouter(null);
+        using var keeper = new LocalKeeper(null);
 
         await (usesHandover
-            ? new ShutdownHandover("n2", leaving, feed, new ReleaseDeadline([]), cluster[1].Reload.LastValidFile, NullLogger.Instance)
+            ? new ShutdownHandover(
+                "n2", leaving, keeper, new ResourceHistory(), new ReleaseDeadline([]), cluster[1].Reload.LastValidFile, NullLogger.Instance)
                 .HandOverAsync(isSignal: false)
             : ShutdownHandover.DepartWithoutResourcesAsync("n2", leaving, isSignal: false, NullLogger.Instance));
         await cluster[1].LeaveAsync();

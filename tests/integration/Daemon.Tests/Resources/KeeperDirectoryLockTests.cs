@@ -1,5 +1,5 @@
 using Membership.Daemon.Infrastructure;
-using Membership.Daemon.Resources;
+using Membership.Daemon.Keeper;
 
 namespace Membership.Daemon.Tests.Resources;
 

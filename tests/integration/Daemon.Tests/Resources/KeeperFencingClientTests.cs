@@ -1,6 +1,6 @@
 using System.Threading.Channels;
 using Membership.Configuration;
-using Membership.Daemon.Resources;
+using Membership.Daemon.Keeper;
 using Membership.KeeperContract;
 using Membership.Links;
 using Membership.Tests;

@@ -1,4 +1,4 @@
-using Membership.Daemon.Resources;
+using Membership.Daemon.Keeper;
 using Microsoft.Extensions.Time.Testing;
 
 namespace Membership.Daemon.Tests.Resources;

@@ -1,4 +1,4 @@
-using Membership.Daemon.Resources;
+using Membership.Daemon.Keeper;
 
 namespace Membership.Daemon.Tests.Resources;
 

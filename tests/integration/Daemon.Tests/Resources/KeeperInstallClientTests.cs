@@ -1,5 +1,5 @@
 using System.Net.Sockets;
-using Membership.Daemon.Resources;
+using Membership.Daemon.Keeper;
 using Membership.KeeperContract;
 using Membership.Namespaces;
 using Membership.Settings;

@@ -1,4 +1,4 @@
-using Membership.Daemon.Resources;
+using Membership.Daemon.Keeper;
 using Membership.Failover;
 using Membership.KeeperContract;
 using Membership.Links;

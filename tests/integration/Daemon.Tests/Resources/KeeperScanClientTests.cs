@@ -1,5 +1,4 @@
-using Membership.Daemon.Resources;
-using Membership.Failover;
+using Membership.Daemon.Keeper;
 using Membership.KeeperContract;
 
 namespace Membership.Daemon.Tests.Resources;
@@ -7,9 +6,8 @@ namespace Membership.Daemon.Tests.Resources;
 /// <summary>Tests how the node's activity probes become keeper scans.</summary>
 public sealed class KeeperScanClientTests
 {
-    private static readonly ActivityProbe Probe = new(7, [new ResourceSpec("db", "script", "{}")]);
-    private static readonly KeeperCommand[] ProbeCommands =
-        [new KeeperCommand.AddScanTarget("db", "script", "{}"), new KeeperCommand.Scan(1)];
+    private static readonly KeeperCommand.Scan Probe = new(7);
+    private static readonly KeeperCommand[] ProbeCommands = [new KeeperCommand.Scan(1)];
 
     private readonly List<KeeperCommand> _sent = [];
 

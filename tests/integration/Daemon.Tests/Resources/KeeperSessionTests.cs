@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using Membership.Configuration;
 using Membership.Daemon.Groups;
+using Membership.Daemon.Keeper;
 using Membership.Daemon.Resources;
 using Membership.Daemon.Ring;
 using Membership.Daemon.State;
@@ -93,19 +94,21 @@ public sealed class KeeperSessionTests : IDisposable
         using var listener = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
         listener.Bind(new UnixDomainSocketEndPoint(KeeperDirectory.GetSocketPath(_directory.FullName)));
         listener.Listen();
-        using var feed = new ResourceOutputRouter(LeasePage.Create(KeeperDirectory.GetLeasePath(_directory.FullName)));
+        using var keeper = new LocalKeeper(null);
+        keeper.Lease.Attach(LeasePage.Create(KeeperDirectory.GetLeasePath(_directory.FullName)));
         using var state = StateDirectory.Open(Path.Combine(_directory.FullName, "state"), acceptNewIdentity: false);
-        await using var host = await StartNodeAsync(feed, state);
+        var (started, states) = await StartNodeAsync(keeper, state);
+        await using var host = started;
         var session = new KeeperSession(
-            _directory.FullName, "n1", new NodeId(1), "1", host, feed, static () => null, null, logger, TimeProvider.System)
+            _directory.FullName, "n1", new NodeId(1), "1", host, keeper, states, static () => null, null, logger, TimeProvider.System)
             .RunAsync(_limit.Token);
         await using var stream = new NetworkStream(await listener.AcceptAsync(_limit.Token), ownsSocket: true);
-        await play(new PlayedKeeper(listener, stream, host, feed, _limit.Token));
+        await play(new PlayedKeeper(listener, stream, host, keeper.Status, states, _limit.Token));
         await _limit.CancelAsync();
         await session;
     }
 
-    private async Task<RingHost> StartNodeAsync(ResourceOutputRouter feed, StateDirectory state)
+    private async Task<(RingHost Host, ResourceHistory States)> StartNodeAsync(LocalKeeper keeper, StateDirectory state)
     {
         var link = FreePorts.AllocateEndpoint(IPAddress.Loopback);
         var file = Path.Combine(_directory.FullName, "m.yaml");
@@ -125,26 +128,27 @@ public sealed class KeeperSessionTests : IDisposable
         {
             Resources = [new ResourceSpec("db", "script", """{"script":"db"}""") { Exclusive = true }],
         };
-        return RingHost.Start(
+        var host = RingHost.Start(
             new RingHostOptions { Peers = [new RingPeer(self, configuration.Nodes[0].Links)], Self = self }, start, new AesGcmSuite(),
-            new RingObserver(self, incarnation.ShortId, records, static _ => { }, resources: feed), state);
+            new RingObserver(self, incarnation.ShortId, records, static _ => { }, keeper: keeper), state);
+        return (host, records.Resources);
     }
 
     private sealed class PlayedKeeper(
-        Socket listener, NetworkStream stream, RingHost host, ResourceOutputRouter feed, CancellationToken limit)
+        Socket listener, NetworkStream stream, RingHost host, KeeperStatus status, ResourceHistory states, CancellationToken limit)
     {
         private readonly LineReader _lines = new(stream);
 
         public RingHost Host => host;
 
-        public bool IsRefused => feed.IsKeeperRefused;
+        public bool IsRefused => status.IsRefused;
 
         public void EndSending() => stream.Socket.Shutdown(SocketShutdown.Send);
 
         public async Task PlaySuccessorAsync(Func<PlayedKeeper, Task> play)
         {
             await using var next = new NetworkStream(await listener.AcceptAsync(limit), ownsSocket: true);
-            await play(new PlayedKeeper(listener, next, host, feed, limit));
+            await play(new PlayedKeeper(listener, next, host, status, states, limit));
         }
 
         public ValueTask SendAsync(KeeperEvent keeperEvent) => stream.WriteAsync(KeeperJson.SerializeLine(keeperEvent), limit);
@@ -166,9 +170,9 @@ public sealed class KeeperSessionTests : IDisposable
         {
             while (true)
             {
-                var revision = feed.StateHistory.LastRevision;
-                if (feed.StateHistory.Current?.State is { } state && holds(state)) return state;
-                await feed.StateHistory.WaitForNewerRevisionAsync(revision, limit);
+                var revision = states.LastRevision;
+                if (states.Current?.State is { } state && holds(state)) return state;
+                await states.WaitForNewerRevisionAsync(revision, limit);
             }
         }
     }

@@ -1,6 +1,7 @@
 using Grpc.Core;
 using Membership.Daemon.Configuration;
 using Membership.Daemon.Resources;
+using Membership.Daemon.Streams;
 using Membership.Daemon.Tests.Telemetry;
 using Membership.Daemon.Views;
 using Membership.Failover;
@@ -36,11 +37,11 @@ public sealed class ResourceApiTests
         var owner = new NodeId(1);
         var web = new ResourceStatus(
             new ResourceSpec("web", "process", "{}"), ResourceState.Running, owner, owner, "", 1, false, false, null, [], [], null, false);
-        var feed = new ResourceOutputRouter(null);
-        feed.StateHistory.Add(FailoverState.Unknown with { IsPrimary = false, Position = new LogPosition(1, 1), Resources = [web] }, 0);
+        var states = new ResourceHistory();
+        states.Add(FailoverState.Unknown with { IsPrimary = false, Position = new LogPosition(1, 1), Resources = [web] }, 0);
         var quorumText = new QuorumProtoMapper(current, new ViewProtoMapper(current));
         return new ResourceApi(
-            new ResourceOperationSubmitter(node.Host, feed, TimeProvider.System), current, feed,
+            new ResourceOperationSubmitter(node.Host, states, new PendingChanges(), TimeProvider.System), current, states,
             new ResourceStateMapper(current, quorumText, quorumStates), quorumText, static () => null);
     }
 }

@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using Membership.Daemon.Resources;
+using Membership.Daemon.Keeper;
 using Membership.KeeperContract;
 using Membership.ResourceTypes;
 

@@ -1,4 +1,4 @@
-using Membership.Daemon.Resources;
+using Membership.Daemon.Keeper;
 using Membership.Failover;
 
 namespace Membership.Daemon.Tests.Resources;

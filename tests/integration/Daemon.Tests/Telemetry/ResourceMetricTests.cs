@@ -18,7 +18,7 @@ public sealed class ResourceMetricTests
     /// </summary>
     internal static async Task SimulateResourceStartAsync(TelemetryTestNode node)
     {
-        node.Resources.SetKeeperStatus(true);
+        node.Keeper.Status.SetResponding(true);
         await node.Host.InvokeAsync(loop => loop.Node.OnKeeper(loop.Now, [], loop), CancellationToken.None);
         var starting = await WaitForStateAsync(node, ResourceState.Starting);
         await node.Host.InvokeAsync(
@@ -102,7 +102,7 @@ public sealed class ResourceMetricTests
     {
         ResourceStatus? web = null;
         await Eventually.HoldsAsync(
-            $"the state {state}", () => (web = node.Resources.StateHistory.Current?.State.Resources.SingleOrDefault())?.State == state);
+            $"the state {state}", () => (web = node.Resources.Current?.State.Resources.SingleOrDefault())?.State == state);
         return web!;   // not null: it has the state
     }
 }

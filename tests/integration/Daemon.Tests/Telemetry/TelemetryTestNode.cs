@@ -4,6 +4,7 @@ using System.Text;
 using Membership.Configuration;
 using Membership.Daemon.Configuration;
 using Membership.Daemon.Groups;
+using Membership.Daemon.Keeper;
 using Membership.Daemon.Metrics;
 using Membership.Daemon.Problems;
 using Membership.Daemon.Reconfiguration;
@@ -43,15 +44,15 @@ internal sealed class TelemetryTestNode : IAsyncDisposable
         var self = Configuration.Nodes[0];
         _state = StateDirectory.Open(GetFilePath("state"), acceptNewIdentity: false);
         var incarnation = new IncarnationId(1, 0xabcdef);
-        Resources = new ResourceOutputRouter(Configuration.Resources.Count == 0 ? null : LeasePage.Create(GetFilePath("lease")));
+        if (Configuration.Resources.Count > 0) Keeper.Lease.Attach(LeasePage.Create(GetFilePath("lease")));
         var states = new MembershipStatusTracker(self.Id);
         var quorumHistory = new QuorumHistory(Views);
+        var stores = new RingEventStores(
+            new DeliveryLog(), Views, quorumHistory, new PendingChanges(), new GroupEventRouter(self.Id, new GroupEventLog()), _receipts,
+            states);
+        Resources = stores.Resources;
         var observer = new RingObserver(
-            self.Id, incarnation.ShortId,
-            new RingEventStores(
-                new DeliveryLog(), Views, quorumHistory, new PendingChanges(), new GroupEventRouter(self.Id, new GroupEventLog()),
-                _receipts, states),
-            ringEvent => Telemetry?.EnqueueRingEvent(ringEvent), resources: Resources);
+            self.Id, incarnation.ShortId, stores, ringEvent => Telemetry?.EnqueueRingEvent(ringEvent), keeper: Keeper);
         ClusterKey[] keys = [new(1, true, SHA256.HashData("k"u8))];
         var start = new NodeStartOptions(
             Configuration.CreateLinkOptions(self.Id, keys), Configuration.CreateTotemOptions(self.Id),
@@ -83,7 +84,8 @@ internal sealed class TelemetryTestNode : IAsyncDisposable
         var protoQuorum =
             new QuorumProtoMapper(current, new ViewProtoMapper(current), () => new V1.WitnessState { Address = "127.0.0.9:5403" });
         var factsCollector = new ProblemFactsCollector(
-            self, current, status, quorumHistory, Resources, Process, new HostInspector(file, _directory.FullName, TimeProvider.System),
+            self, current, status, quorumHistory, Resources, Keeper.Status, Keeper.Fencing, Process,
+            new HostInspector(file, _directory.FullName, TimeProvider.System),
             protoQuorum, problemRegistry, new ConfigurationReloader(Host, Configuration, self.Name, keys, current), allowsFaults: true);
         var monitor = new ProblemMonitor(Host, problemRegistry, factsCollector.CollectAsync, TimeProvider.System);
         GetProblems = async cancel => (await monitor.GetStatusAsync(cancel)).Problems;
@@ -100,8 +102,10 @@ internal sealed class TelemetryTestNode : IAsyncDisposable
 
     public ViewHistory Views { get; } = new();
 
-    /// <summary>The resource states that would be sent to the keeper. This node has no keeper.</summary>
-    public ResourceOutputRouter Resources { get; }
+    /// <summary>No keeper process is behind it.</summary>
+    public LocalKeeper Keeper { get; } = new(null);
+
+    public ResourceHistory Resources { get; }
 
     public RingHost Host { get; }
 
@@ -150,7 +154,7 @@ internal sealed class TelemetryTestNode : IAsyncDisposable
         HttpPageClient.Dispose();
         await Telemetry!.DisposeAsync();   // set by StartAsync
         await Host.DisposeAsync();
-        Resources.Dispose();
+        Keeper.Dispose();
         _state.Dispose();
         _directory.Delete(true);
     }

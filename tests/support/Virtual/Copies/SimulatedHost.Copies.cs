@@ -1,4 +1,5 @@
 using Membership.Failover;
+using Membership.KeeperContract;
 
 namespace Membership.Virtual;
 
@@ -25,10 +26,10 @@ public sealed partial class SimulatedHost
         });
     }
 
-    void IKeeperLink.OrderCopy(string name, ulong startNumber, ulong number, CopyOrder order)
+    private void OrderCopy(KeeperCommand.OrderCopy order)
     {
         var session = _keeperSession;
         if (IsKeeperConnected)
-            Keeper.HandleCopyCommand(() => { if (session == _keeperSession) Copy?.OnOrder(startNumber, number, order); });
+            Keeper.HandleCopyCommand(() => { if (session == _keeperSession) Copy?.OnOrder(order); });
     }
 }

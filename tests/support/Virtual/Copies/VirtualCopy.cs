@@ -1,5 +1,6 @@
 using Membership.Failover;
 using Membership.KeeperContract;
+using Membership.Links;
 
 namespace Membership.Virtual;
 
@@ -112,25 +113,25 @@ internal sealed class VirtualCopy(ReplicatedDatabase database, SimulatedCluster 
         SendStatus();
     }
 
-    public void OnOrder(ulong copyStart, ulong number, CopyOrder order)
+    public void OnOrder(KeeperCommand.OrderCopy order)
     {
         NoticeRestarts();
-        if (copyStart != _copyStart || !IsRunning) return;
-        world.WriteTraceLine(host, $"copy gets order {number}: {order} {string.Join(' ', (order as CopyOrder.WaitFor)?.Copies ?? [])}");
-        (_memory.LastOrder, _memory.IsBusy, _memory.Verified) = (number, true, null);
+        if (order.StartNumber != _copyStart || !IsRunning) return;
+        world.WriteTraceLine(host, $"copy gets order {order} {string.Join(' ', order.WaitSet?.Copies ?? [])}");
+        (_memory.LastOrder, _memory.IsBusy, _memory.Verified) = (order.Number, true, null);
         database.OnStep();
         Later(() => CarryOut(order));
     }
 
-    private void CarryOut(CopyOrder order)
+    private void CarryOut(KeeperCommand.OrderCopy order)
     {
         switch (order)
         {
-            case CopyOrder.Claim claim when !IsPrimary:
-                database.OnClaim(this, claim.Branch);
-                (Data.Branch, Data.Identity, _upstream) = (claim.Branch, database.NextIdentity(), null);
+            case { Action: CopyAction.Claim } when !IsPrimary:
+                database.OnClaim(this, order.Branch);
+                (Data.Branch, Data.Identity, _upstream) = (order.Branch, database.NextIdentity(), null);
                 break;
-            case CopyOrder.Promote promote when promote.RoleStart == RoleStart && promote.Identity == Data.Identity && !IsPrimary:
+            case { Action: CopyAction.Promote } when order.RoleStart == RoleStart && order.Copy?.Identity == Data.Identity && !IsPrimary:
                 if (!Data.Replay())
                 {
                     Data.Identity = database.NextIdentity();
@@ -138,27 +139,29 @@ internal sealed class VirtualCopy(ReplicatedDatabase database, SimulatedCluster 
                 }
 
                 (_promotedUnder, _upstream, _writtenWaitSet, _effectiveWaitSet, _memory.WaitSet) =
-                    (promote.RoleStart, null, null, null, null);
+                    (order.RoleStart, null, null, null, null);
                 _flushed.Clear();
                 _memory.Secured = default;
                 break;
-            case CopyOrder.WaitFor wait when wait.RoleStart == RoleStart && IsPrimary:
-                ApplyWaitSet(wait);
+            case { Action: CopyAction.WaitFor, WaitSet: { } wait } when order.RoleStart == RoleStart && IsPrimary:
+                ApplyWaitSet(new CopyOrder.WaitFor(order.RoleStart, [.. wait.Copies.Select(ToId)], wait.MayAcknowledgeAlone));
                 break;
-            case CopyOrder.Prepare prepare:
-                _memory.PreparedStart = prepare.RoleStart;
+            case { Action: CopyAction.Prepare }:
+                _memory.PreparedStart = order.RoleStart;
                 break;
-            case CopyOrder.Verify verify when IsPrimary:
-                Verify(verify.Copy, flushedThrough: null);
+            case { Action: CopyAction.Verify, Copy: { } copy } when IsPrimary:
+                Verify(ToId(copy), flushedThrough: null);
                 return;
-            case CopyOrder.Follow follow when !IsPrimary:
-                Follow(follow);
+            case { Action: CopyAction.Resume or CopyAction.Follow or CopyAction.Rebuild, Copy: { } primary } when !IsPrimary:
+                Follow(database.GetCopy(ToId(primary).Node), order);
                 return;
             default: break;
         }
 
         Finish();
     }
+
+    private static CopyId ToId(CopyReference copy) => new(new NodeId((ushort)copy.Node), copy.Identity);
 
     private void ApplyWaitSet(CopyOrder.WaitFor wait)
     {
@@ -185,17 +188,16 @@ internal sealed class VirtualCopy(ReplicatedDatabase database, SimulatedCluster 
         Later(() => Verify(copy, flushedThrough));
     }
 
-    private void Follow(CopyOrder.Follow order)
+    private void Follow(VirtualCopy primary, KeeperCommand.OrderCopy order)
     {
-        var primary = database.GetCopy(order.Primary);
         (_upstream, _memory.FollowedStart, _memory.IsCopying) = (null, order.RoleStart, false);
         _memory.CatchUpGoal = primary.Data.Log.Count;
-        var isOwnBranch = Data.Branch == order.Branch || Data.Branch == 0 || order.Permission == FollowPermission.Rebuild;
+        var isOwnBranch = Data.Branch == order.Branch || Data.Branch == 0 || order.Action == CopyAction.Rebuild;
         if (!isOwnBranch || !CanReach(primary, order.RoleStart))
         {
             Later(Finish, 300 * Millisecond);
         }
-        else if (Data.Branch == order.Branch && primary.Data.Includes(Data.Log) && order.Permission != FollowPermission.Rebuild)
+        else if (Data.Branch == order.Branch && primary.Data.Includes(Data.Log) && order.Action != CopyAction.Rebuild)
         {
             _upstream = (primary, order.RoleStart);
             Finish();

@@ -1,4 +1,3 @@
-using Membership.Failover;
 using Membership.KeeperContract;
 
 namespace Membership.Virtual;
@@ -12,9 +11,9 @@ internal sealed partial class VirtualKeeper
     private int _watchdogLoopGeneration;   // generation of the loop that feeds the watchdog
 
     /// <summary>A running fence agent that executes one fencing action.</summary>
-    private sealed class FenceAgentRun(FenceOrder order, long deadline)
+    private sealed class FenceAgentRun(KeeperCommand.FenceOrder order, long deadline)
     {
-        public FenceOrder Order => order;
+        public KeeperCommand.FenceOrder Order => order;
 
         /// <summary>The time at which the fence agent is killed, at the latest.</summary>
         public long Deadline { get; set; } = deadline;
@@ -25,7 +24,7 @@ internal sealed partial class VirtualKeeper
     /// <param name="outlets">The fence devices of the target host.</param>
     /// <param name="deadline">The deadline, after which the fence agent no longer runs.</param>
     /// <param name="onResult">Receives the final power status, unless this keeper has died by then.</param>
-    public void RunFenceOrder(FenceOrder order, SimulatedPowerOutlets outlets, long deadline, Action<PowerStatus> onResult)
+    public void RunFenceOrder(KeeperCommand.FenceOrder order, SimulatedPowerOutlets outlets, long deadline, Action<PowerStatus> onResult)
     {
         var agent = new FenceAgentRun(order, deadline);
         _fenceAgents.Add(agent);
@@ -49,7 +48,7 @@ internal sealed partial class VirtualKeeper
     {
         foreach (var agent in _fenceAgents)
         {
-            if (agent.Order.Node == other.Id && agent.Order.Action == FenceAction.PowerOff && TimeSinceKilled(agent) < 0) return true;
+            if (agent.Order.Node == other.Id.Value && agent.Order.Action == FenceAction.PowerOff && TimeSinceKilled(agent) < 0) return true;
         }
 
         return false;

@@ -108,8 +108,8 @@ internal sealed partial class VirtualKeeper(SimulatedCluster world, SimulatedHos
     }
 
     /// <summary>Starts a probe in the order of the daemon's commands.</summary>
-    public void HandleProbeCommand(ActivityProbe probe, Action<ActivityProbeResult> onResult) =>
-        RunWhenAwake(NextCommandDelay(), () => host.Prober.Run(probe, onResult));
+    public void HandleProbeCommand(ulong number, IReadOnlyList<ResourceSpec> targets, Action<ActivityProbeResult> onResult) =>
+        RunWhenAwake(NextCommandDelay(), () => host.Prober.Run(number, targets, onResult));
 
     /// <summary>Passes an order to a copy, in the order of the daemon's commands.</summary>
     public void HandleCopyCommand(Action pass) => RunWhenAwake(NextCommandDelay(), pass);

@@ -21,15 +21,15 @@ internal sealed class VirtualProber(SimulatedCluster world, SimulatedHost host, 
     public void Repair() => _slowdown = default;
 
     /// <summary>Runs a probe. The result is lost if the keeper dies first.</summary>
-    public void Run(ActivityProbe probe, Action<ActivityProbeResult> onResult)
+    public void Run(ulong number, IReadOnlyList<ResourceSpec> targets, Action<ActivityProbeResult> onResult)
     {
         var keeper = host.Keeper;
         var delay = world.KeeperTiming is null ? MinDelay : (long)random.NextLogUniform(MinDelay, MaxDelay);
         if (world.Now < _slowdown.Until) delay = Math.Max(delay, _slowdown.Delay);
-        var observations = probe.Resources.Where(spec => delay < ProbeTimeout && !keeper.Holds(spec.Name))
+        var observations = targets.Where(spec => delay < ProbeTimeout && !keeper.Holds(spec.Name))
             .Select(spec => (spec.Name, Copy: host.Unmanaged.Find(spec.Name), Starts: keeper.CountStartCommands(spec.Name)))
             .ToList();
-        var lookAlikes = probe.Resources.Where(spec => world.Services?.LooksActive(host, spec) == true).ToList();
+        var lookAlikes = targets.Where(spec => world.Services?.LooksActive(host, spec) == true).ToList();
         keeper.RunWhenAwake(Math.Min(delay, ProbeTimeout), () =>
         {
             observations.RemoveAll(each => each.Starts != keeper.CountStartCommands(each.Name));
@@ -38,7 +38,7 @@ internal sealed class VirtualProber(SimulatedCluster world, SimulatedHost host, 
                 each => each.Copy is not null || lookAlikes.Exists(spec => spec.Name == each.Name), static each => each.Name);
             world.WriteTraceLine(
                 host, $"probed: inactive [{string.Join(' ', covered[false])}], active [{string.Join(' ', covered[true])}]");
-            onResult(new ActivityProbeResult(probe.Number, [.. covered[false]], [.. covered[true]]));
+            onResult(new ActivityProbeResult(number, [.. covered[false]], [.. covered[true]]));
         });
     }
 

@@ -95,9 +95,9 @@ public sealed partial class SimulatedHost
         node.OnWatchdog(LocalTime, Watchdog.Timeout, this);
     }
 
-    void IKeeperLink.RunFenceOrder(FenceOrder order)
+    private void RunFenceOrder(KeeperCommand.FenceOrder order)
     {
-        var target = _world.Hosts.First(host => host.Id == order.Node);
+        var target = _world.Hosts.First(host => host.Id.Value == order.Node);
         if (_world.TraceSink is not null)
             _world.WriteTraceLine(
                 this, $"asks its keeper to run {order.Action} on node {order.Node} within {order.Within.TotalMilliseconds:F0} ms");

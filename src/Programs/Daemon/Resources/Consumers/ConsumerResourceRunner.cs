@@ -186,6 +186,6 @@ internal sealed class ConsumerResourceRunner : IConsumerEffects
     {
         if (_lastLoggedFailures.TryGetValue(failed.Name, out var last) && last == failed.Reason) return;
         _lastLoggedFailures[failed.Name] = failed.Reason;
-        KeeperSessionLog.ResourceFailed(_logger, _self.Name, failed.Name, failed.Reason);
+        ResourceLog.ResourceFailed(_logger, _self.Name, failed.Name, failed.Reason);
     }
 }

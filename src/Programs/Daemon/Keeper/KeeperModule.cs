@@ -1,0 +1,38 @@
+using Membership.Configuration;
+using Membership.Daemon.Resources;
+using Membership.Daemon.Views;
+
+namespace Membership.Daemon.Keeper;
+
+/// <summary>Runs the daemon's work with the local keeper, and hands the node's resources over at shutdown.</summary>
+/// <param name="startupConfiguration">The configuration that the daemon started with.</param>
+/// <param name="activation">Runs the session with the keeper once the node needs one.</param>
+internal sealed class KeeperModule(
+    DaemonContext node, ClusterConfiguration startupConfiguration, LocalKeeper keeper, ResourceHistory resources,
+    KeeperActivation activation) : IDaemonModule
+{
+    /// <summary>True once a handover has begun. The node's departure is its last step.</summary>
+    public bool HasBegunHandover { get; private set; }
+
+    public IEnumerable<Task> Start(CancellationToken cancellationToken) =>
+    [
+        activation.RunAsync(cancellationToken),
+        keeper.FenceTasks.RunAsync(node.Host, keeper.Fencing, node.CurrentConfiguration, node.LocalNodeId, cancellationToken),
+        new ProbeScheduler(node.LocalNodeId, node.Host, resources, keeper.Probes, TimeProvider.System).RunAsync(cancellationToken),
+    ];
+
+    public Task HandOverAsync(bool isSigTerm)
+    {
+        HasBegunHandover = startupConfiguration.Resources.Count > 0
+            || (keeper.Lease.HasPage && resources.Current?.State is { Resources.Count: > 0 } or { LocalResources.Count: > 0 });
+        if (!HasBegunHandover) return Task.CompletedTask;
+        var handover = new ShutdownHandover(
+            node.Identity.Self.Name, node.Host, keeper, resources,
+            new ReleaseDeadline(
+                resources.Current is { State.Resources: { Count: > 0 } activeResources }
+                    ? [.. activeResources.Select(static resource => resource.Spec)]
+                    : startupConfiguration.Resources),
+            node.CurrentConfiguration.Value, node.Logger).HandOverAsync(isSigTerm);
+        return Task.WhenAll(handover, SystemdJobs.ExpediteStartsAsync(handover, () => keeper.Status.IsResponding == false));
+    }
+}
