@@ -32,6 +32,7 @@ public sealed partial class EarlierClusterTests
     [InlineData("cafea3b")]
     [InlineData("f49aff1")]
     [InlineData("4b542a6b")]
+    [InlineData("e68b6136")]
     public async Task State_directories_of_a_release_load_and_json_keys_and_metrics_stay_compatible(string release)
     {
         await using var cluster = new UpgradedCluster(release, "cluster");

@@ -19,6 +19,9 @@ public sealed partial class EarlierPairTests
     [PythonFact]
     public Task Witness_grant_configuration_versions_and_in_sync_record_of_release_4b542a6b_survive() => TestUpgradeAsync("4b542a6b");
 
+    [PythonFact]
+    public Task Witness_grant_configuration_versions_and_in_sync_record_of_release_e68b6136_survive() => TestUpgradeAsync("e68b6136");
+
     // These checks share one test because starting the cluster takes most of the time.
     private static async Task TestUpgradeAsync(string release)
     {

@@ -26,10 +26,12 @@ public sealed class EarlierSessionTests
     private static DateTime Deadline => DateTime.UtcNow + ProgramsUnderTest.HangTimeout;
 
     // These checks share one test because starting the cluster takes most of the time.
-    [Fact]
-    public async Task Chosen_lease_page_sessions_and_rotated_key_of_release_4b542a6b_survive()
+    [Theory]
+    [InlineData("4b542a6b")]
+    [InlineData("e68b6136")]
+    public async Task Chosen_lease_page_sessions_and_rotated_key_of_a_release_survive(string release)
     {
-        await using var cluster = new UpgradedCluster("4b542a6b", "sessions");
+        await using var cluster = new UpgradedCluster(release, "sessions");
         var history = cluster.ReadArchivedJsonLines("n1/history");
         var keys = ReadKeys(cluster, "n1");
         await cluster.PrepareAsync();

@@ -53,6 +53,9 @@ public sealed class OfflineCommandTests : IDisposable
     public void Keys_that_release_4b542a6b_added_keep_their_digests_and_JSON_output() =>
         AssertAddedKeysAreKept("4b542a6b", "network", "services");
 
+    [Fact]
+    public void Keys_that_release_e68b6136_added_keep_their_digests_and_JSON_output() => AssertAddedKeysAreKept("e68b6136", "services");
+
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     /// <summary>Checks the configuration files with the keys, keyword values and resource types that a release added.</summary>

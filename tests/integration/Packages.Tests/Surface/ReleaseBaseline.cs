@@ -14,7 +14,7 @@ internal static class ReleaseBaseline
     private const string RecordVariable = "MEMBERSHIP_RECORD_SURFACE";
 
     /// <summary>The releases that have a folder of baselines, oldest first. Older ones may lack some of the lists.</summary>
-    public static IReadOnlyList<string> Releases { get; } = ["cafea3b", "f49aff1", "4b542a6b"];
+    public static IReadOnlyList<string> Releases { get; } = ["cafea3b", "f49aff1", "4b542a6b", "e68b6136"];
 
     /// <summary>Fails the test and lists every line of a baseline that is missing from <paramref name="current"/>.</summary>
     public static void AssertNothingRemoved(string name, IEnumerable<string> current) =>

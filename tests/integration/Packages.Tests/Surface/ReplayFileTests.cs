@@ -8,6 +8,9 @@ public sealed class ReplayFileTests
     [Theory]
     [InlineData("4b542a6b", "cluster")]
     [InlineData("4b542a6b", "pair")]
+    [InlineData("e68b6136", "cluster")]
+    [InlineData("e68b6136", "pair")]
+    [InlineData("e68b6136", "checkpoints")]
     public async Task Replay_file_of_a_release_reproduces_the_same_decisions(string release, string archive)
     {
         await using var cluster = new UpgradedCluster(release, archive);
@@ -19,10 +22,12 @@ public sealed class ReplayFileTests
         Assert.Equal(1, ProgramsUnderTest.Run(cluster.Folder, "mbr replay changed.jsonl").Code);
     }
 
-    [Fact]
-    public async Task Replay_file_of_release_4b542a6b_without_resources_replays_completely()
+    [Theory]
+    [InlineData("4b542a6b")]
+    [InlineData("e68b6136")]
+    public async Task Replay_file_of_a_release_without_resources_replays_completely(string release)
     {
-        await using var cluster = new UpgradedCluster("4b542a6b", "sessions");
+        await using var cluster = new UpgradedCluster(release, "sessions");
 
         var output = ProgramsUnderTest.RunAndGetOutput(cluster.Folder, "mbr replay decisions.jsonl");
 
