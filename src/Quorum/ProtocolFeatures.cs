@@ -8,14 +8,16 @@ public static class ProtocolVersions
 
     public const uint V6 = 6;
 
+    public const uint V7 = 7;
+
     /// <summary>
-    /// The lowest version that this release runs, which is that of the previous release. Saved state of a lower version is converted, and
+    /// The lowest version that this release runs, which is that of release 0.1.0. Saved state of a lower version is converted, and
     /// a daemon that still runs a lower version is refused.
     /// </summary>
     public const uint Oldest = V5;
 
     /// <summary>The highest version that this release supports.</summary>
-    public const uint Newest = V6;
+    public const uint Newest = V7;
 }
 
 /// <summary>
@@ -25,7 +27,8 @@ public static class ProtocolVersions
 /// <remarks>
 /// All members must make the same decisions from the same messages, also during a rolling upgrade. Any change to a replicated decision or
 /// to a message therefore needs a new version and an entry here, and the old behavior must stay until that version is the oldest.
-/// All changes of release 0.2.0 share <see cref="ProtocolVersions.V6"/>.
+/// All changes of one release share a version: <see cref="ProtocolVersions.V6"/> for 0.2.0, and <see cref="ProtocolVersions.V7"/>
+/// for 0.3.0.
 /// </remarks>
 public static class ProtocolFeatures
 {

@@ -66,16 +66,16 @@ public sealed partial class QuorumNode
 
     /// <summary>
     /// Returns true if a member would act under an unsupported version although the merged record has a supported one. A daemon that
-    /// predates protocol versions keeps its quorum, because it ignores announcements. The previous release also runs the version below the
-    /// oldest. It would commit a change that any member has left pending under that version, and so return to it.
+    /// predates protocol versions keeps its quorum, because it ignores announcements. The release that introduced the oldest version
+    /// also runs the one below. It would commit a change that any member has left pending under that version, and so return to it.
     /// </summary>
     private bool ActsUnderOlderVersion(NodeId member, QuorumReport report, QuorumRecord merged)
     {
         if (merged.Voting.ProtocolVersion < _oldestProtocolVersion) return false;
         if (!_memberProtocolVersions.TryGetValue(member, out var supported))
             return report.WasQuorate && merged.HighestProtocolVersion >= EarlierEncodings.Versioned;
-        var runsPreviousRelease = supported >= _oldestProtocolVersion && supported < _supportedProtocolVersion;
-        return runsPreviousRelease && merged.Pending.Any(voting => voting.ProtocolVersion + 1 == _oldestProtocolVersion);
+        var runsOldestRelease = supported == _oldestProtocolVersion && supported < _supportedProtocolVersion;
+        return runsOldestRelease && merged.Pending.Any(voting => voting.ProtocolVersion + 1 == _oldestProtocolVersion);
     }
 
     /// <summary>

@@ -356,11 +356,11 @@ system_owners() {
     ((failures == 0))
 }
 
-# The rolling upgrade from the previous release, the upgrade of stopped nodes from older ones, and the refusal of older daemons.
+# The rolling upgrades from 0.2.0 and 0.1.0, the upgrade of stopped nodes from older ones, and the refusal of older daemons.
 system_upgrade() {
     local code=0 logs=(.build/upgrade.log)
     tests/system/Upgrade/run.sh | tee "${logs[-1]}" || code=1
-    # These tests use the build of 4b542a6b that run.sh has just made.
+    # These tests use the builds of both releases that run.sh has just made.
     logs+=(.build/upgrade-systemd.log)
     run_system_part upgrade '^tests/system/EndToEnd/' | tee "${logs[-1]}" || code=1
     add_up "${logs[@]}"

@@ -38,7 +38,7 @@ public static class ConfigurationDigest
         text.Append(
             CultureInfo.InvariantCulture,
             $"timing {c.Timing.TokenTimeout.Ticks} {c.Timing.ConsensusTimeout.Ticks} {c.Timing.LinkDownTimeout.Ticks}\n");
-        // Written only if set, because the previous release cannot parse this line.
+        // Written only if set, because older builds cannot parse this line.
         if (c.Timing.CustomGrace is { } grace) text.Append(CultureInfo.InvariantCulture, $"grace {grace.Ticks}\n");
         text.Append(CultureInfo.InvariantCulture, $"links {c.LinkPolicy} {string.Join(',', c.LinkPriorities)} {c.DatagramBytesMax}\n");
         text.Append(

@@ -38,7 +38,7 @@ public static class ResourceSpecCodec
         writer.WriteNodeIds(spec.Prefer);
         writer.WriteNodeIds(spec.Only);
         writer.WriteString(spec.With ?? "");
-        // The previous release ignores the empty names, and passes them on.
+        // An older daemon ignores the empty names, and passes them on.
         writer.WriteStrings(spec.IsIndependent ? [.. spec.After, ""] : spec.After);
         writer.WriteStrings(spec.FailsAlone ? [.. spec.ApartFrom, ""] : spec.ApartFrom);
         writer.WriteByte((byte)spec.Failback);
@@ -59,7 +59,7 @@ public static class ResourceSpecCodec
         writer.WriteString(spec.CopyOf ?? "");
         writer.WriteString(spec.Router ?? "");
 
-        // The previous release ignores the empty name, and passes it on.
+        // An older daemon ignores the empty name, and passes it on.
         writer.WriteStrings(spec.WithSecondary is { } name ? [.. spec.WithCopy.Where(each => each != name), "", name] : spec.WithCopy);
         CapacityNeed.WriteAll(writer, spec.Needs);
         writer.WriteByte((byte)(spec.Replication?.MinInSync ?? 0));

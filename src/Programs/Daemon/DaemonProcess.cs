@@ -346,8 +346,8 @@ internal sealed class DaemonProcess
             FaultSeed = seed,
             LinkRates = _startupConfiguration.LinkRates,
             Dscp = _startupConfiguration.Dscp,
-            // The keeper session lifts the limit. It keeps the way back open, which a file for the newest version has closed anyway.
-            ProtocolUpgradeLimit = _startupConfiguration.NeedsKeeper && !ProtocolVersionCheck.NeedsNewestVersion(_startupConfiguration)
+            // The keeper session lifts the limit. It keeps the way back open, which a file for a newer version has closed anyway.
+            ProtocolUpgradeLimit = _startupConfiguration.NeedsKeeper && !ProtocolVersionCheck.NeedsNewerVersion(_startupConfiguration)
                 ? ProtocolVersions.Oldest
                 : null,
         };

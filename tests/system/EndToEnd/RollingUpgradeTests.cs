@@ -5,12 +5,12 @@ using Xunit.Abstractions;
 
 namespace Membership.EndToEnd;
 
-/// <summary>Upgrades the daemons and keepers of release 0.1.0 under systemd, one host at a time, while their resources run.</summary>
+/// <summary>Upgrades the daemons and keepers of an earlier release under systemd, one host at a time, while their resources run.</summary>
 [Trait("Depth", "system")]
 public sealed class RollingUpgradeTests(ITestOutputHelper output)
 {
-    private const int EarlierVersion = 5;
-    private const int CurrentVersion = 6;
+    private const string Release1 = "4b542a6b", Release2 = "e68b6136";
+    private const int CurrentVersion = 7;
     private const string AddressLog = "/run/address-changes";
 
     private static readonly ClusterTopology ThreeNodes = FencedCluster.ThreeNodes with
@@ -22,25 +22,37 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output)
             """,
     };
 
+    private static readonly ClusterTopology Pair =
+        ThreeNodes with { HostNames = ClusterTopology.PairWithWitness.HostNames, Quorum = ClusterTopology.PairWithWitness.Quorum };
+
     private static readonly string[] Services = ["db", "disk", "moved", "stopped"];
 
-    [EarlierReleaseFact]
-    public Task Three_nodes_upgrade_without_restarting_a_resource_or_losing_a_setting() => TestUpgradeAsync(ThreeNodes);
+    [EarlierReleaseFact(Release1)]
+    public Task Three_nodes_upgrade_from_0_1_without_restarting_a_resource_or_losing_a_setting() =>
+        TestUpgradeAsync(ThreeNodes, Release1, 5);
 
-    [EarlierReleaseFact]
-    public Task Pair_with_a_witness_upgrades_without_restarting_a_resource_or_losing_a_setting() => TestUpgradeAsync(
-        ThreeNodes with { HostNames = ClusterTopology.PairWithWitness.HostNames, Quorum = ClusterTopology.PairWithWitness.Quorum });
+    [EarlierReleaseFact(Release2)]
+    public Task Three_nodes_upgrade_from_0_2_without_restarting_a_resource_or_losing_a_setting() =>
+        TestUpgradeAsync(ThreeNodes, Release2, 6);
 
-    private async Task TestUpgradeAsync(ClusterTopology topology)
+    [EarlierReleaseFact(Release1)]
+    public Task Pair_with_a_witness_upgrades_from_0_1_without_restarting_a_resource_or_losing_a_setting() =>
+        TestUpgradeAsync(Pair, Release1, 5);
+
+    [EarlierReleaseFact(Release2)]
+    public Task Pair_with_a_witness_upgrades_from_0_2_without_restarting_a_resource_or_losing_a_setting() =>
+        TestUpgradeAsync(Pair, Release2, 6);
+
+    private async Task TestUpgradeAsync(ClusterTopology topology, string release, int earlierVersion)
     {
         await using var cluster = await FencedCluster.StartAsync(
-            topology, output.WriteLine, static hosts => hosts.EarlierBuild = EarlierReleaseFactAttribute.BuildDirectory);
+            topology, output.WriteLine, hosts => hosts.EarlierBuild = EarlierReleaseFactAttribute.FindBuild(release));
         var (hosts, nodes, last) = (cluster.Hosts, topology.Nodes.ToList(), topology.Nodes.Last());
         hosts.RunOrFail(
             "n1",
             "set -e; mbr resource move db n1; mbr resource move disk n2; mbr resource move moved n1; mbr resource stop stopped; "
             + $"mbr resource hold disk; mbr node standby {last} --wait 0");
-        await WaitUntilSettledAsync(cluster, nodes, "n1", EarlierVersion);
+        await WaitUntilSettledAsync(cluster, nodes, "n1", earlierVersion);
         var startCounts = Array.ConvertAll(Services, cluster.CountStarts);
         var token = AcquireFencingToken(hosts, "n1");
         foreach (var node in nodes) hosts.RunOrFail(node, $"setsid ip -oneline monitor address </dev/null >{AddressLog} 2>&1 &");
@@ -57,12 +69,12 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output)
 
         foreach (var node in nodes)
         {
-            await WaitUntilSettledAsync(cluster, nodes, node, EarlierVersion);
+            await WaitUntilSettledAsync(cluster, nodes, node, earlierVersion);
             // The order of the package's postinst script. In between, the new daemon works with the old keeper.
             hosts.RunOrFail(node, "systemctl restart membershipd");
             if (node == last) await WaitUntilSettledAsync(cluster, nodes, node, CurrentVersion);
             hosts.RunOrFail(node, "systemctl restart membership-keeper");
-            await WaitUntilSettledAsync(cluster, nodes, node, node == last ? CurrentVersion : EarlierVersion);
+            await WaitUntilSettledAsync(cluster, nodes, node, node == last ? CurrentVersion : earlierVersion);
             var earlierToken = token;
             token = AcquireFencingToken(hosts, node);
             Assert.True(token > earlierToken, $"{node} got the fencing token {token} after {earlierToken}");

@@ -5,6 +5,8 @@ set -uo pipefail
 ((BASHPID == 1)) || { echo "start this scenario through run.sh" >&2 && exit 64; }
 export MEMBERSHIP_NO_WATCHDOG=1
 old=$1 new=$2 lab=$(mktemp -d)
+# shellcheck disable=SC2034  # read by the scenarios
+newest_version=7
 declare -A pids=() builds=() keepers=()
 trap 'exec 2>/dev/null; kill -KILL "${pids[@]}"; wait; rm -rf "$lab"' EXIT
 ip link set lo up

@@ -17,7 +17,7 @@ done
 configure 1 lan '{ mode: majority }' 'prefer: n1'
 start "$old" 1
 await "the old node runs the resource" runs_on 1 n1
-if [[ $3 == restarts ]]; then await "the old node uses protocol version 5" reports 1 '"rules":5,' quorum status; fi
+if [[ $3 == restarts ]]; then await "the old node uses a supported protocol version" reports 1 '"rules":[56],' quorum status; fi
 
 assert "the package is upgraded" upgrade_package
 

@@ -8,8 +8,10 @@ set -uo pipefail
 here=$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")
 cd "$here/../../.." || exit 74
 
-# Each scenario is a script, a commit and the script's options. 4b542a6b is release 0.1.0, and the other commits are older builds.
-scenarios=("rolling 4b542a6b" "managed 4b542a6b" "before-switch 4b542a6b f49aff1" "package 4b542a6b restarts")
+# Each scenario is a script, a commit and the script's options. e68b6136 is release 0.2.0, 4b542a6b is release 0.1.0, and the other
+# commits are older builds.
+scenarios=("rolling e68b6136 6" "managed e68b6136 6" "package e68b6136 restarts" "three-releases 4b542a6b e68b6136")
+scenarios+=("rolling 4b542a6b 5" "managed 4b542a6b 5" "before-switch 4b542a6b f49aff1" "package 4b542a6b restarts")
 for release in f49aff1 cafea3b a2ae137; do scenarios+=("stop-all $release" "package $release waits"); done
 for release in f49aff1 cafea3b; do
     for topology in three-nodes two-node witness; do
@@ -40,7 +42,7 @@ for scenario in "${scenarios[@]}"; do
     echo "== $scenario"
     old=$(find_build "$release")
     code=$?
-    if ((code == 0)) && [[ $script == before-switch ]]; then
+    if ((code == 0)) && [[ $script == before-switch || $script == three-releases ]]; then
         release=$options
         arguments[0]=$(find_build "$release")
         code=$?

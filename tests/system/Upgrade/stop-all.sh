@@ -20,7 +20,7 @@ stop 1 2 3
 start "$new" 1 2 3
 for node in 1 2 3; do
     await "n$node has all four votes" reports "$node" '"quorate":true,"votes":4,' quorum status
-    await "n$node uses protocol version 6" reports "$node" '"rules":6,"rules_await":\[\]' quorum status
+    await "n$node uses protocol version $newest_version" reports "$node" "\"rules\":$newest_version,\"rules_await\":\\[\\]" quorum status
 done
 await "the resource runs on n1 again" runs_on 1 n1
 assert "the other resource is still stopped" reports 1 '"stopped":true' resource show stopped

@@ -4,26 +4,23 @@ using Membership.Tests;
 
 namespace Membership.Failover.Tests;
 
-/// <summary>
-/// Checks that, under protocol version 5, all resource messages and disk records are byte for byte those of release 0.1.0. The expected
-/// bytes are in Recorded.txt.
-/// </summary>
+/// <summary>Checks that, under each released protocol version, the resource messages and disk records are those of that release.</summary>
 public sealed class RecordedBytesTests
 {
-    private const uint Version = ProtocolVersions.V5;
-
-    [Fact]
-    public void Version_5_resource_messages_and_disk_records_match_the_recorded_bytes()
+    [Theory]
+    [InlineData(ProtocolVersions.V5)]
+    [InlineData(ProtocolVersions.V6)]
+    public void Resource_messages_and_disk_records_match_the_recorded_bytes(uint version)
     {
         var cluster = new FailoverTestCluster(3, "db prefer=2,1 exclusive; web with=db failback=10s; ip both; big probes=a,b restarts=2")
         {
-            QuorumStateOverride = static state => state with { ProtocolVersion = Version },
+            QuorumStateOverride = state => state with { ProtocolVersion = version },
         };
 
-        // Without a record, that release labels its first report with version 4.
-        var empty = new StateWriter { ProtocolVersion = Version };
+        // Without a record, release 0.1.0 labels its first report with version 4.
+        var empty = new StateWriter { ProtocolVersion = version };
         new ResourceTable().WriteDurable(empty);
-        foreach (var node in cluster.Nodes) node.StartFrom(new(default, [empty.ToArray(), [0, 0]]) { ProtocolVersion = Version });
+        foreach (var node in cluster.Nodes) node.StartFrom(new(default, [empty.ToArray(), [0, 0]]) { ProtocolVersion = version });
         cluster.FenceDevices.Configure();
         cluster[2].ArmWatchdog(10);
         cluster.FormViews([1, 2, 3]);
@@ -42,6 +39,6 @@ public sealed class RecordedBytesTests
         cluster[2].ReloadResources("db prefer=2,1 exclusive");
         cluster[2].Depart();
 
-        GoldenFile.AssertMatches(cluster.RecordedBytes);
+        GoldenFile.AssertMatches(cluster.RecordedBytes, $"Recorded-{version}.txt");
     }
 }

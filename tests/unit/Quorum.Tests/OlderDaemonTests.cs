@@ -248,6 +248,43 @@ public sealed class OlderDaemonTests
         Assert.Single(simulation.Nodes[0].PersistedRecord!.Voting.Votes);
     }
 
+    /// <summary>Release 0.2.0 does not run version 4, so it cannot return to it.</summary>
+    [Fact]
+    public void Change_left_pending_under_an_older_version_is_completed_beside_a_daemon_of_version_6()
+    {
+        var simulation = StartOlderCluster("majority", 4);
+        var record = simulation.Nodes[2].PersistedRecord!;
+        var change = record.Voting with { Number = record.Voting.Number + 1, Votes = [new Voter(new NodeId(1), 2)] };
+        simulation.Nodes[2].PersistedRecord = record with { Pending = [change] };
+        simulation.Install(1, Current);
+        simulation.Install(2, ProtocolVersions.V6, isEarlierRelease: true);
+        simulation.Install(3, Current);
+        simulation.FormViews([1, 2], [3]);
+
+        Merge(simulation);
+
+        AssertAllDecide(simulation, ProtocolVersions.V6);
+        Assert.Single(simulation.Nodes[0].PersistedRecord!.Voting.Votes);
+    }
+
+    [Fact]
+    public void Cluster_of_three_releases_uses_the_version_of_the_oldest_one_that_remains()
+    {
+        var simulation = StartOlderCluster("majority", ProtocolVersions.V5);
+        simulation.Install(1, Current);
+        simulation.Install(2, ProtocolVersions.V6, isEarlierRelease: true);
+        Merge(simulation);
+        AssertAllDecide(simulation, ProtocolVersions.V5);
+
+        simulation.Install(3, Current);
+        Merge(simulation);
+        AssertAllDecide(simulation, ProtocolVersions.V6);
+
+        simulation.Install(2, Current);
+        Merge(simulation);
+        AssertAllDecide(simulation, Current);
+    }
+
     [Theory]
     [InlineData(0u)]
     [InlineData(3u)]

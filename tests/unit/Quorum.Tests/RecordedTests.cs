@@ -3,14 +3,13 @@ using Membership.Tests;
 
 namespace Membership.Quorum.Tests;
 
-/// <summary>
-/// Tests that the quorum messages and records of protocol version 5 are byte-identical to those of release 0.1.0, which wrote
-/// Recorded.txt.
-/// </summary>
+/// <summary>Tests that the quorum messages and records of each released protocol version are byte-identical to that release's.</summary>
 public sealed class RecordedTests
 {
-    [Fact]
-    public void Protocol_version_5_messages_and_records_match_the_bytes_of_the_previous_release()
+    [Theory]
+    [InlineData(ProtocolVersions.V5)]
+    [InlineData(ProtocolVersions.V6)]
+    public void Messages_and_records_match_the_bytes_of_the_release(uint version)
     {
         Voter[] voters = [new(new(1), 1), new(new(2), 1), new(new(3), 2), new(new(4), 1)];
         QuorumOptions Options(NodeId self) =>
@@ -25,10 +24,10 @@ public sealed class RecordedTests
                 WitnessName = "w",
             };
         var simulation = new QuorumSimulation(1, 4, Options);
-        var voting = VotingConfiguration.Initial with { Number = 1, ProtocolVersion = ProtocolVersions.V5 };
+        var voting = VotingConfiguration.Initial with { Number = 1, ProtocolVersion = version };
         foreach (var node in simulation.Nodes)
         {
-            node.SupportedProtocolVersion = ProtocolVersions.V5;
+            node.SupportedProtocolVersion = version;
             node.PersistedRecord = new QuorumRecord(
                 1, [.. voters.Select(static voter => voter.Node)], voting with { VoterSet = new VoterSet(Options(node.Id), "") }, [], 0);
             simulation.Start(node);
@@ -46,6 +45,6 @@ public sealed class RecordedTests
         simulation.BeginPartition([[.. simulation.Nodes]]);
         simulation.Quiesce();
 
-        GoldenFile.AssertMatches(simulation.MessageAndRecordHexLog);
+        GoldenFile.AssertMatches(simulation.MessageAndRecordHexLog, $"Recorded-{version}.txt");
     }
 }

@@ -33,8 +33,9 @@ internal sealed class SimulatedQuorumNode(QuorumSimulation world, NodeId id) : I
     public uint SupportedProtocolVersion { get; set; } = ProtocolVersions.Newest;
 
     /// <summary>
-    /// Whether an earlier release is installed. Release 0.1.0 runs versions 4 and 5. Those before it run every version from 0 up, and never
-    /// convert their record or withhold their report. One that supports only version 0 also neither sends nor reads announcements.
+    /// Whether an earlier release is installed. Release 0.2.0 runs versions 5 and 6, and 0.1.0 runs 4 and 5. Those before it run every
+    /// version from 0 up, and never convert their record or withhold their report. One that supports only version 0 also neither sends nor
+    /// reads announcements.
     /// </summary>
     public bool IsEarlierRelease { get; set; }
 
@@ -176,7 +177,7 @@ internal sealed class SimulatedQuorumNode(QuorumSimulation world, NodeId id) : I
     }
 
     private static QuorumOptions AsEarlierRelease(QuorumOptions options) =>
-        options with { OldestProtocolVersion = options.SupportedProtocolVersion == ProtocolVersions.V5 ? 4u : 0 };
+        options with { OldestProtocolVersion = options.SupportedProtocolVersion is >= ProtocolVersions.V5 and var own ? own - 1 : 0 };
 
     private bool IsUnknownMessage(ReadOnlySpan<byte> payload) =>
         SupportedProtocolVersion == 0 && payload[0] == (byte)QuorumMessageKind.ProtocolVersion;

@@ -5,7 +5,7 @@ namespace Membership.Daemon.Keeper;
 
 /// <summary>
 /// Decides whether the local keeper holds back an upgrade beyond the oldest protocol version. While the keeper is too old for this
-/// daemon, the cluster stays at that version, so that the previous release can still be reinstalled.
+/// daemon, the cluster stays at that version, so that an earlier release can still be reinstalled.
 /// </summary>
 internal sealed class KeeperUpgradeLimit
 {

@@ -5,7 +5,7 @@ using Membership.Quorum;
 
 namespace Membership.Daemon.Reconfiguration;
 
-/// <summary>Finds the settings that need the newest protocol version, and refuses them while the cluster has older nodes.</summary>
+/// <summary>Finds the settings that need a protocol version above the oldest, and refuses them while the cluster has older nodes.</summary>
 internal static class ProtocolVersionCheck
 {
     /// <summary>Each function returns the path of the first use of one feature in a file, or null.</summary>
@@ -18,8 +18,8 @@ internal static class ProtocolVersionCheck
         static file => file.Alerts.Count > 0 ? "alerts" : null,
     ];
 
-    /// <summary>Returns true if the previous release could not read the file.</summary>
-    public static bool NeedsNewestVersion(ClusterConfiguration file) => Features.Any(find => find(file) is not null);
+    /// <summary>Returns true if release 0.1.0 could not read the file.</summary>
+    public static bool NeedsNewerVersion(ClusterConfiguration file) => Features.Any(find => find(file) is not null);
 
     /// <param name="loaded">The file as it was last loaded. A feature that it uses already is not refused.</param>
     public static ConfigurationError? Check(
