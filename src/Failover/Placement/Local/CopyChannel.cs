@@ -18,6 +18,6 @@ internal sealed class CopyChannel(CopyStatus status)
     public void Send(CopyOrder order, IFailoverEffects effects)
     {
         (_lastNumber, LastOrder) = (Math.Max(_lastNumber, Status.LastOrder) + 1, order);
-        effects.Keeper.Send(CopyCommands.Create(Status.Report.Name, Status.Report.StartNumber, _lastNumber, order));
+        effects.Keeper.Send(CopyOrderCommands.Create(Status.Report.Name, Status.Report.StartNumber, _lastNumber, order));
     }
 }

@@ -10,6 +10,7 @@ internal sealed class KeeperLink(KeeperLease lease, KeeperCommandQueue queue, Fe
     private ulong _lastAnnouncedEra;
 
     /// <summary>Receives the commands for resources of type consumer. If null, those go to the keeper, which rejects them.</summary>
+    /// <remarks>Any thread may read it.</remarks>
     public ConsumerResourceRunner? Consumers { get; set; }
 
     /// <summary>Numbers the scans of the connected keeper; null while there is none.</summary>

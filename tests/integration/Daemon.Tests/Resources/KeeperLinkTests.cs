@@ -104,7 +104,7 @@ public sealed class KeeperLinkTests : IDisposable
         var transition = new RoleTransition(1, promote, [new(RoleAction.Start, three), promote], Active: [one, two], Primary: one);
 
         var order = AgentNotification.AddNodeNames(
-            CopyCommands.Create("db", 7, 1, new CopyOrder.Notify(transition)), static node => $"n{node.Value}");
+            CopyOrderCommands.Create("db", 7, 1, new CopyOrder.Notify(transition)), static node => $"n{node.Value}");
 
         Assert.True(KeeperJson.TryRead(KeeperJson.SerializeLine(order), out KeeperCommand? sent, out _));
         Assert.Equal(

@@ -4,7 +4,7 @@ using Membership.Links;
 namespace Membership.Failover.Local;
 
 /// <summary>Turns an order for a local copy into the keeper's command.</summary>
-internal static class CopyCommands
+internal static class CopyOrderCommands
 {
     /// <param name="name">The name of the resource, without the node.</param>
     /// <param name="start">The start number of the copy.</param>
