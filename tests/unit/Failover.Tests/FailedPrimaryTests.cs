@@ -29,6 +29,20 @@ public sealed class FailedPrimaryTests
     }
 
     [Fact]
+    public void Move_of_the_primary_is_not_shown_on_its_copies()
+    {
+        var specs = ResourceSpecParser.Parse("db type=ocf with_copy=db; db type=ocf copies=1,2");
+        var table = TestTable.Create(2, [.. specs.Select(static spec => spec with { Replication = new() })]);
+        RunKeepers(table, secondaryScore: 1);
+
+        table.Apply(First, new Operation.ResourceCommand("db", ResourceAction.Move, First));
+
+        Assert.Equal(
+            [("db", First), ("db@n1", null), ("db@n2", (NodeId?)null)],
+            table.Describe(isLive: true).Resources.Select(static resource => (resource.Spec.Name, resource.MovedTo)));
+    }
+
+    [Fact]
     public void Secondary_starts_beside_an_unmanaged_follower_of_the_primary()
     {
         var specs = ResourceSpecParser.Parse("db type=ocf with_copy=db; db type=ocf copies=1,2; web unit=web with=db");

@@ -42,9 +42,12 @@ internal sealed class InstanceStatusBuilder(
                 + $"stop it and disable its start at boot";
 
         var restarting = record.IsStopped || activity.IsRemoved ? null : ActivitySummary.FindRestartingNode(Nodes, activity);
+
+        // A command reaches all instances of a name, so copies record the move of their role. They never move themselves.
+        var movedTo = entry.Spec.CopyOf is null ? record.MovedTo : null;
         return new ResourceStatus(
             entry.Spec, finding.State, finding.Owner, restarting ?? wish.Target, reason, entry.StartNumber, record.IsStopped,
-            activity.IsHeld, record.MovedTo, [.. record.Failures], wish.Obstacles, finding.AwaitedNode, finding.NeedsOperator)
+            activity.IsHeld, movedTo, [.. record.Failures], wish.Obstacles, finding.AwaitedNode, finding.NeedsOperator)
         {
             Code = finding.Reason.Code,
             UnmanagedOn = finding is { Owner: null, Reason.Code: ReasonCodes.Unmanaged } ? unmanaged

@@ -1,4 +1,5 @@
 using Membership.Failover;
+using Membership.Links;
 using Membership.Quorum;
 
 namespace Membership.Daemon.Reconfiguration;
@@ -95,7 +96,10 @@ internal sealed class ResourceChange
     }
 
     private bool IsDueToStop(ResourceStatus resource) => _state.IsStopRefusedForHold(resource)
-        || (resource is { PinnedBy: not null, Owner: { } node, MovedTo: { } target } && target != node);
+        || (resource is { PinnedBy: not null, Owner: { } node } && FindMove(resource.Spec) is { } target && target != node);
+
+    // The move of a role may restart its copies.
+    private NodeId? FindMove(ResourceSpec spec) => _active.FirstOrDefault(each => each.Spec.Name == (spec.CopyOf ?? spec.Name))?.MovedTo;
 
     private string DescribeSupports(ResourceStatus forgotten) =>
         _active.Where(each => each.PinnedBy == forgotten.Spec.Name).Except(Forgotten).Select(static each => each.Spec.Name).ToList()

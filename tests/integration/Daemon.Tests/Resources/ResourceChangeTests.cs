@@ -1,6 +1,7 @@
 using Membership.Daemon.Reconfiguration;
 using Membership.Failover;
 using Membership.Failover.Tests;
+using Membership.Links;
 using Membership.Quorum;
 
 namespace Membership.Daemon.Tests.Resources;
@@ -29,6 +30,22 @@ public sealed class ResourceChangeTests
 
         if (refusal is null) Assert.Null(found);
         else Assert.Contains(refusal, found, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Held_service_is_not_removed_from_a_copy_whose_role_is_due_to_move()
+    {
+        const string Copies = "share copies=1,2";
+        var cluster = FailoverTestCluster.CreateFormed(3, $"{Copies}; app exclusive unit=app with_copy=share prefer=1");
+        cluster.ActOnResource("app", ResourceAction.Hold);
+        var state = cluster[1].Failover.State;
+        var role = cluster.StatusOf("share@n1") with { Spec = new ResourceSpec("share", "ocf", "{}"), PinnedBy = null };
+        string? FindRefusal(NodeId? target) => new ResourceChange(
+            state with { Resources = [.. state.Resources, role with { MovedTo = target }] },
+            [.. ResourceSpecParser.Parse(Copies), role.Spec]).FindRefusal();
+
+        Assert.Null(FindRefusal(null));
+        Assert.Contains("share@n1 would then stop under it", FindRefusal(new NodeId(2)), StringComparison.Ordinal);
     }
 
     [Theory]
