@@ -18,6 +18,9 @@ public interface IRunEffects
     /// <summary>Whether a stop is still within a time limit of the resource's own, which may exceed the stop timeout.</summary>
     bool IsStoppingGracefully { get; }
 
+    /// <summary>What an overdue stop waits for, or null if the resource does not know.</summary>
+    string? OverdueStopReason { get; }
+
     /// <summary>Whether this keeper or an earlier one has frozen any process of the run.</summary>
     bool IsFrozen { get; }
 

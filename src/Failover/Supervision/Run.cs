@@ -126,7 +126,7 @@ public sealed partial class Run
             case RunTimer.CheckRetry: Check(); break;
             case RunTimer.SlowStop: OnSlowStop(); break;
             case RunTimer.StopTimeout: OnStopTimeout(); break;
-            case RunTimer.StuckStop: ReportStuck("is still running after being killed"); break;
+            case RunTimer.StuckStop: ReportStuck(Resource.OverdueStopReason ?? "is still running after being killed"); break;
             case RunTimer.StopRetry: AttemptStop(); break;
             case RunTimer.LastAttempt: Finish(_outcome); break;
             default: throw new UnreachableException($"timer {kind}");

@@ -125,6 +125,25 @@ public class UnitStopTests
 
     [Trait("Depth", "system")]
     [SystemdFact]
+    public async Task Hung_stop_command_is_named_as_the_reason_of_a_stuck_stop()
+    {
+        await using var node = await SystemdTestNode.StartAsync(DaemonUnitLine + ExecStopLine);
+        await node.Keeper.WriteExecutableAsync("slow", "");
+
+        await node.Daemon.StopResourceAsync("app", 1, stopTimeoutMs: 100);
+
+        KeeperEvent.Troubled? FindStuck() => node.Daemon.Events.OfType<KeeperEvent.Troubled>()
+            .FirstOrDefault(static trouble => trouble.Trouble is Trouble.Stuck);
+        await Eventually.HoldsAsync("the stop be reported as stuck", TimeSpan.FromSeconds(60), () => FindStuck() is not null);
+        Assert.Equal(
+            "the ExecStop= or ExecStopPost= of unit app.service is still running, and only the unit's TimeoutStopSec= limits it",
+            FindStuck()?.Reason);
+        File.Delete(Path.Combine(node.Keeper.Directory, "slow"));
+        await node.Daemon.WaitForStoppedAsync(1);
+    }
+
+    [Trait("Depth", "system")]
+    [SystemdFact]
     public async Task Keeper_started_after_lease_expiry_reports_a_failed_stop_to_the_daemon()
     {
         await using var node = await SystemdTestNode.StartAsync(OneshotUnitLines + "ExecStop=/bin/false");

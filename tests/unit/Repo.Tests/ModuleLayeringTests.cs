@@ -40,7 +40,8 @@ public partial class ModuleLayeringTests
                 .Select(static found => found.Groups[1].Value)
                 .Where(higherModules.Contains)
                 .Concat(rootTypes.Where(name => Regex.IsMatch(text, $@"^(?! *//).*(?<![.\w""]){name}\b(?!"")", RegexOptions.Multiline)))
-            select $"{file} uses {used}, which is above {module} in {project}/README.md. Move the shared code into the lowest module that needs it, or inject the dependency.";
+            select $"{file} uses {used}, which is above {module} in {project}/README.md. "
+                + "Move the shared code into the lowest module that needs it, or inject the dependency.";
 
         Assert.Empty(violations);
     }

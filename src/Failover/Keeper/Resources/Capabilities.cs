@@ -94,6 +94,13 @@ internal interface IHasOwnStopTimeout
     bool IsStoppingGracefully { get; }
 }
 
+/// <summary>A resource whose forced stop may wait for something that the keeper does not kill.</summary>
+internal interface IExplainsSlowStop
+{
+    /// <summary>What the stop waits for, or null. Thread-safe.</summary>
+    string? OverdueStopReason { get; }
+}
+
 /// <summary>A resource whose own stop timeout can be cut short.</summary>
 internal interface ILimitsStop
 {

@@ -14,7 +14,7 @@ namespace Membership.Keeper.Services;
 [SuppressMessage("Design", "CA1001", Justification = "The cancellation token source has no timer, so it holds nothing to free.")]
 internal abstract class ServiceResource
     : IResource, IMayRunBeforeStart, ISchedulesChecks, IChangesChecks, IContinuesProcesses, IHasOwnStopTimeout, ILimitsStop,
-        IStopsUnmanaged, IAbandonable
+        IExplainsSlowStop, IStopsUnmanaged, IAbandonable
 {
     /// <summary>The time that a stop command gets to clean up after the stop timeout has expired and the service was killed.</summary>
     private static readonly TimeSpan CleanupTimeout = TimeSpan.FromSeconds(10);
@@ -53,6 +53,10 @@ internal abstract class ServiceResource
     }
 
     public bool IsStoppingGracefully => _mustForceStop?.Invoke() == false;
+
+    public string? OverdueStopReason => UnitStopper.UnitWithStopCommand is { } unit
+        ? $"the ExecStop= or ExecStopPost= of unit {unit} is still running, and only the unit's TimeoutStopSec= limits it"
+        : null;
 
     public TimeSpan? HealthCheckInterval => TimeSpan.FromMilliseconds(_settings.CheckIntervalMs);
 
@@ -396,7 +400,7 @@ internal abstract class ServiceResource
         }
 
         // systemd limits the stop command with TimeoutStopSec=.
-        if (!hasEnded && mustForce && UnitStopper.IsStopCommandRunning) return false;
+        if (!hasEnded && mustForce && UnitStopper.UnitWithStopCommand is not null) return false;
         if (hasEnded && WasStopInterrupted(await stopping, mustForce)) return false;
         var status = hasEnded
             ? await Service.ConfirmStopAsync(

@@ -25,8 +25,8 @@ internal sealed class UnitStopper(UnitSet units, ServiceCommandRunner commands, 
     private long _startedAt;
     private long? _stopBeganAt;
 
-    /// <summary>Whether any unit was running a stop command in its latest report.</summary>
-    public bool IsStopCommandRunning => units.Members.Any(static report => report is { StopCommandPid: not 0 });
+    /// <summary>A unit that was running a stop command in its latest report, or null.</summary>
+    public string? UnitWithStopCommand => units.Members.FirstOrDefault(static report => report.StopCommandPid != 0)?.Name;
 
     /// <summary>Records that the resource starts now, so that earlier failures of its units are ignored.</summary>
     public void MarkStarted() => _startedAt = LeasePage.MonotonicNowNs / NanosecondsPerMicrosecond;

@@ -21,6 +21,8 @@ internal sealed class ModelResource(NodeActor host, Run run) : IRunEffects
 
     public bool IsStoppingGracefully => true;
 
+    public string? OverdueStopReason => null;
+
     public bool IsFrozen => false;
 
     public bool WasThawed => false;
