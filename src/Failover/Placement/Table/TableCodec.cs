@@ -42,11 +42,11 @@ internal static class TableCodec
         }
 
         var records = FencingRecords.Read(ref reader);
-        var copySet = CopyTable.Read(ref reader, isDurable);
+        var copyTable = CopyTable.Read(ref reader, isDurable);
         if (ResourceRelations.AreMalformed(resources.Select(static resource => resource.Spec))) reader.MarkFailed();
         if (reader.HasFailed) return null;
         foreach (var instance in instances) activity.Add(instance);
-        var state = new TableState(new InstanceCatalog(activity) { CopyTable = copySet }, new FencingState(records)) { Digest = digest };
+        var state = new TableState(new InstanceCatalog(activity) { CopyTable = copyTable }, new FencingState(records)) { Digest = digest };
         state.Catalog.Load(resources);
         state.Standby.UnionWith(standby);
         return state;

@@ -201,9 +201,9 @@ internal sealed class TableSimulation(ResourceTable table, QuorumState quorum)
     {
         // The copies of an OCF agent with roles act one after another.
         var rounds = RoundsMax
-            + (ReplicaSimulation.RoundsPerCopy * State.Catalog.Entries.Count(static each => each.Spec.Replication is not null));
+            + (CopySimulation.RoundsPerCopy * State.Catalog.Entries.Count(static each => each.Spec.Replication is not null));
         for (var round = 0; round < rounds
-            && (AnswerProbes() | CompleteOneRound() | ReplicaSimulation.CompleteOneRound(State.Catalog)); round++)
+            && (AnswerProbes() | CompleteOneRound() | CopySimulation.CompleteOneRound(State.Catalog)); round++)
             table.Advance();
     }
 

@@ -3,7 +3,7 @@ using Membership.Failover.Lifecycle;
 namespace Membership.Failover.Table;
 
 /// <summary>Plays the keepers' part for resources with roles in a <see cref="TableSimulation"/>.</summary>
-internal static class ReplicaSimulation
+internal static class CopySimulation
 {
     /// <summary>A copy may stop and start, and each of the two has three phases.</summary>
     public const int RoundsPerCopy = 6;
