@@ -23,7 +23,7 @@ public sealed class CheckpointNode
     private LogPosition _settledResources;
     private bool _hasNews;
 
-    /// <param name="stored">What an earlier incarnation last persisted, or null.</param>
+    /// <param name="stored">The table that an earlier incarnation last persisted, or null.</param>
     /// <param name="isDamaged">An earlier incarnation persisted a table that cannot be read.</param>
     public CheckpointNode(ViewMember self, StoredCheckpoints? stored, bool isDamaged, ICheckpointFacts facts, ICheckpointEffects effects) =>
         (_self, _copy, _facts, _effects) = (self, new CheckpointCopy(stored, isDamaged), facts, effects);

@@ -4,7 +4,7 @@ using Membership.Replication;
 
 namespace Membership.Checkpoints;
 
-/// <summary>What <see cref="CheckpointNode"/> reads from the other cores of its node.</summary>
+/// <summary>The quorum and resource state that <see cref="CheckpointNode"/> reads from the other cores of its node.</summary>
 public interface ICheckpointFacts
 {
     /// <summary>The quorum state that the node reports to its clients.</summary>

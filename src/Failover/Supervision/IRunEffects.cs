@@ -18,7 +18,7 @@ public interface IRunEffects
     /// <summary>Whether a stop is still within a time limit of the resource's own, which may exceed the stop timeout.</summary>
     bool IsStoppingGracefully { get; }
 
-    /// <summary>What an overdue stop waits for, or null if the resource does not know.</summary>
+    /// <summary>The reason why the stop has not finished after its timeout, or null if it is unknown.</summary>
     string? OverdueStopReason { get; }
 
     /// <summary>Whether this keeper or an earlier one has frozen any process of the run.</summary>

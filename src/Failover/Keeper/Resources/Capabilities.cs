@@ -94,10 +94,10 @@ internal interface IHasOwnStopTimeout
     bool IsStoppingGracefully { get; }
 }
 
-/// <summary>A resource whose forced stop may wait for something that the keeper does not kill.</summary>
+/// <summary>A resource whose forced stop may wait for a process that the keeper does not kill, such as <c>ExecStop=</c>.</summary>
 internal interface IExplainsSlowStop
 {
-    /// <summary>What the stop waits for, or null. Thread-safe.</summary>
+    /// <summary>The reason why the stop has not finished after its timeout, or null if it is unknown. Thread-safe.</summary>
     string? OverdueStopReason { get; }
 }
 

@@ -3,8 +3,8 @@ using Membership.Linux;
 namespace Membership.Keeper.Resources;
 
 /// <summary>
-/// The operations that every resource type performs on the node. <see cref="Supervisor"/> decides when to call them. What only some types
-/// can do is a capability, which <see cref="ResourceCapabilities.Find"/> looks up.
+/// The operations that every resource type performs on the node. <see cref="Supervisor"/> decides when to call them. An optional operation
+/// belongs to a capability interface, which <see cref="ResourceCapabilities.Find"/> looks up.
 /// </summary>
 /// <remarks>Calls are sequential, including those of capabilities, except for <see cref="ForceStop"/> and where noted.</remarks>
 internal interface IResource

@@ -2,7 +2,7 @@ using Membership.KeeperContract;
 
 namespace Membership.Daemon.Keeper;
 
-/// <summary>What the daemon last observed of its keeper. The session writes it, and any thread may read it.</summary>
+/// <summary>The keeper's last known status. <see cref="KeeperSession"/> writes it, and any thread may read it.</summary>
 /// <remarks>Values are replaced, never modified.</remarks>
 internal sealed class KeeperStatus(KeeperLease lease)
 {
