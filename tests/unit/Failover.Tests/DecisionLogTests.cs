@@ -55,6 +55,22 @@ public sealed class DecisionLogTests
     }
 
     [Fact]
+    public void Anonymized_log_keeps_the_type_of_a_removed_resource_that_only_the_table_still_has()
+    {
+        _node.OnKeeper([], DiscardedEffects.Instance);
+        _node.OnConfigurationRead(ResourceSpecParser.Parse("job type=consumer"), DiscardedEffects.Instance);
+        BeginView();
+        _node.OnConfigurationRead(ResourceSpecParser.Parse("web"), DiscardedEffects.Instance);
+        BeginView();
+        BeginView();
+        var lastView = _log.Steps.Last(static step => step.Input == DecisionInput.View);
+
+        var anonymized = Assert.Single(DecisionLogAnonymizer.Anonymize([lastView]));
+
+        Assert.Contains("consumer", System.Text.Encoding.Latin1.GetString(anonymized.Bytes.Span), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void Log_drops_the_oldest_views_and_truncates_a_view_with_too_many_steps()
     {
         for (var view = 0; view < 6; view++)

@@ -362,6 +362,41 @@ public sealed class FencingTests
     }
 
     [Fact]
+    public void Fencing_in_progress_survives_a_merge_with_a_table_that_has_another_operation_at_the_same_position()
+    {
+        var cluster = CreateWithFenceDevices(2, $"{ExclusiveDb}; own exclusive prefer=2", quorateAloneCount: 2);
+        cluster.FenceDevices.UnresponsiveExecutors.UnionWith([1, 2]);
+        cluster.FormViews([1], [2]);
+        cluster.RunForSeconds(13);   // each node has begun to fence the other
+        cluster.FormViews([1, 2]);
+        cluster.RunForSeconds(1);
+
+        cluster.FormViews([2]);
+        cluster.FenceDevices.PoweredOffNodes.Add(1);
+        cluster.FenceDevices.UnresponsiveExecutors.Clear();
+        cluster.RunForSeconds(60);
+
+        Assert.Contains("2 switches 1 on", cluster.FenceDevices.PowerCommands);
+    }
+
+    [Fact]
+    public void Absent_node_with_an_unmanaged_copy_is_not_fenced_while_the_daemon_of_the_owner_restarts()
+    {
+        var cluster = CreateWithFenceDevices(5, $"{ExclusiveDb} type=systemd");
+        cluster[3].StartByHand("db");
+        cluster.RunForSeconds(70);   // until the next probe has found the copy
+        cluster.FormViews([1, 2, 4, 5]);
+        cluster.RunForSeconds(5);
+        Assert.True(cluster[1].AnnounceRestart(TimeSpan.FromSeconds(30)));
+
+        cluster[1].RestartDaemon();
+        cluster.FormViews([2, 4, 5]);
+        cluster.RunForSeconds(20);
+
+        Assert.Empty(cluster.FenceDevices.PowerCommands);
+    }
+
+    [Fact]
     public void Watchdog_does_not_count_as_fencing_for_consumer_resources()
     {
         var cluster = CreateWithFenceDevices(3, "job exclusive type=consumer prefer=1");

@@ -175,6 +175,21 @@ public sealed class MutualExclusionTests
     }
 
     [Fact]
+    public void Grant_that_is_withdrawn_before_its_start_is_reported_as_ended()
+    {
+        var cluster = FailoverTestCluster.CreateFormed(3, "db exclusive prefer=1");
+        cluster.ActOnResource("db", ResourceAction.Stop);
+        foreach (var node in cluster.Nodes) node.HasHungDisk = true;   // the start waits for the disks
+        cluster.KeeperActionLog.Clear();
+        cluster.ActOnResource("db", ResourceAction.Start);
+
+        cluster.ActOnResource("db", ResourceAction.Stop);
+
+        Assert.Equal(["1 stops db"], cluster.KeeperActionLog);
+        Assert.Equal(ResourceState.Stopped, cluster.StatusOf("db").State);
+    }
+
+    [Fact]
     public void Withdrawn_down_confirmation_has_no_later_effect()
     {
         var cluster = FailoverTestCluster.CreateFormed(3, "db prefer=3 exclusive");

@@ -24,4 +24,20 @@ public sealed class RecordEntryTests
 
         Assert.Equal(!hasLostDisk, merged.IsCurrent);
     }
+
+    /// <summary>A witness that has lost its disk begins another history, in which it uses the same grant numbers again.</summary>
+    [Theory]
+    [InlineData(7, true)]
+    [InlineData(8, false)]
+    public void Witness_vouches_for_a_record_only_within_the_grant_history_of_that_record(ulong history, bool isCurrent)
+    {
+        var voters = new RecordVoters([(Author, 2), (Other, 2)], WitnessVotes: 2, IsPair: false);
+        var record = new InSyncRecord(1, [new(Author, 1), new(Other, 2)], [Author], [voters]) { WitnessGrant = new WitnessGrantId(7, 5) };
+        var table = new CopyTable();
+        (table.Records["db"], table.Reports[Other]) = (new RecordEntry(record, []), []);
+
+        table.OnWitnessHistory(Other, lastGrantWithoutSender: new WitnessGrantId(history, 3));
+
+        Assert.Equal(isCurrent, table.Records["db"].IsCurrent);
+    }
 }

@@ -227,6 +227,19 @@ public sealed class ReplicationTests
     }
 
     [Fact]
+    public void No_lease_is_reported_before_the_token_has_returned()
+    {
+        var cluster = new FailoverTestCluster(3, "web");
+        cluster.FormViews([1, 2, 3]);
+        Assert.Null(cluster[1].ReportedLeaseEnd);
+
+        var forwardedAt = cluster.Now;
+        cluster.RotateToken();
+
+        Assert.Equal(forwardedAt + FailoverTestCluster.LeaseDuration, cluster[1].ReportedLeaseEnd);
+    }
+
+    [Fact]
     public void No_messages_are_sent_while_no_table_is_in_use()
     {
         var cluster = FailoverTestCluster.CreateFormed(3);

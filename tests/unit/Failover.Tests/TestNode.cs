@@ -351,9 +351,10 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects, IKeeperL
 
     public void OperationDone(ulong number) => AcknowledgedOperations.Add(number);
 
-    public void LeaseRenewed(Instant until)
-    {
-    }
+    /// <summary>The end of the last lease that replication has reported, or null if it has reported none.</summary>
+    public Instant? ReportedLeaseEnd { get; private set; }
+
+    public void LeaseRenewed(Instant until) => ReportedLeaseEnd = until;
 
     public void EraBegan(ulong era)
     {
@@ -402,6 +403,7 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects, IKeeperL
         {
             case KeeperCommand.Start start: StartResource(Failover.FindResource(start.Name)!, start.StartNumber, start); break;
             case KeeperCommand.Stop stop: StopResource(stop.Name, stop.StartNumber); break;
+            case KeeperCommand.Resume resume: _cluster.KeeperActionLog.Add($"{Id} resumes {resume.Name}"); break;
             case KeeperCommand.Abandon abandon: AbandonResource(abandon.Name, abandon.StartNumber); break;
             case KeeperCommand.SetHold change: SetResourceHold(change.Name, change.StartNumber, change.IsOnHold); break;
             case KeeperCommand.SetExpiryPolicy change: SetExpiryPolicy(change.Name, change.StartNumber, change.Policy); break;
