@@ -71,6 +71,37 @@ public sealed class ClusterTests
         Assert.Equal(cluster.Now + n1.ReplicationCore.LeaseExpiryWait, n1.ReplicationCore.NextDeadline);
     }
 
+    /// <summary>Node 2 renews its own lease until it is fenced, and its client on another host outlives it.</summary>
+    [Fact]
+    public void Lock_of_a_node_that_was_quorate_alone_is_reassigned_one_lease_wait_after_it_is_confirmed_down()
+    {
+        var cluster = new LockCluster { NodesQuorateAlone = [new NodeId(1), new NodeId(2)] };
+        var (n1, n2) = (cluster.Start(1, 11), cluster.Start(2, 21));
+        var (waiter, holder) = (n1.OpenSession(), n2.OpenSession());
+        cluster.FormFirstView(n1, n2);
+        n2.Acquire(holder);
+        n1.Acquire(waiter);
+        cluster.DeliverAll();
+        cluster.InstallView(8, true, n1);
+        cluster.DeliverAll();
+        AdvanceTo(30);
+
+        n1.Resources.ConfirmedDown = [n2.Id];
+        AdvanceTo(31);
+        AdvanceTo(30.9 + n1.ReplicationCore.LeaseExpiryWait.TotalSeconds);
+
+        Assert.DoesNotContain(n1.Events, static lockEvent => lockEvent.Kind == LockEventKind.Granted);
+        AdvanceTo(31.1 + n1.ReplicationCore.LeaseExpiryWait.TotalSeconds);
+        Assert.Contains(n1.Events, static lockEvent => lockEvent.Kind == LockEventKind.Granted);
+
+        void AdvanceTo(double second)
+        {
+            cluster.SetTime(second);
+            cluster.ConfirmRing(n1);
+            cluster.Tick(n1);
+        }
+    }
+
     /// <summary>
     /// Node 1 is partitioned for less than its lease. Its client releases the lock during the partition or right after node 1 rejoins.
     /// While the table snapshot is being sent to node 1, node 2 is killed and node 3 is partitioned. If the release was already ordered,

@@ -120,7 +120,7 @@ internal sealed class LockCluster
         public Member(LockCluster cluster, ushort id, ulong incarnation)
         {
             (_cluster, Id, Incarnation) = (cluster, new NodeId(id), incarnation);
-            Locks = new LockNode(Id, incarnation, new StubResourceTable());
+            Locks = new LockNode(Id, incarnation, Resources);
             ReplicationCore = new ReplicationNode(
                 new ReplicationOptions
                 {
@@ -138,6 +138,8 @@ internal sealed class LockCluster
         public NodeId Id { get; }
 
         public ulong Incarnation { get; }
+
+        public StubResourceTable Resources { get; } = new();
 
         public LockNode Locks { get; }
 

@@ -120,6 +120,70 @@ public sealed class SessionTests : ILockEffects
     }
 
     [Fact]
+    public void Drift_margin_of_a_session_covers_a_node_lease_that_is_longer_than_a_new_one()
+    {
+        Acquire();
+        ApplyAll();
+
+        _node.RenewSessionLease(_session, default, new Instant(10_000_000_000), Lease);
+
+        AssertSessionExpiresAt(new Instant(12_000_000_000));
+    }
+
+    [Fact]
+    public void Later_renewal_does_not_shorten_the_drift_margin_of_an_earlier_one()
+    {
+        Acquire();
+        ApplyAll();
+        _node.RenewSessionLease(_session, default, new Instant(10_000_000_000), Lease);
+
+        _node.RenewSessionLease(_session, new Instant(1_000_000_000), new Instant(10_000_000_000), Lease);
+
+        AssertSessionExpiresAt(new Instant(12_000_000_000));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Release_still_unordered_when_the_node_lease_expires_allows_no_immediate_grant(bool expiresWithinView)
+    {
+        Acquire();
+        var waiter = _node.OpenSession(default, default, Lease);
+        _node.Acquire(waiter, [new LockOperation.Acquire(waiter, 1, "orders", LockMode.Exclusive, Waits: true)], this);
+        ApplyAll();
+        _node.Release(_session, 1, this);
+        _events.Clear();
+
+        _node.IsLeaseExpired = expiresWithinView;
+        Table.EndView();
+        if (!expiresWithinView) _node.IsLeaseExpired = true;
+        _node.IsLeaseExpired = false;
+        BeginView(earlierLeasesExpired: false);
+        ApplyAll();
+
+        Assert.DoesNotContain(_events, static lockEvent => lockEvent.Kind == LockEventKind.Granted);
+        Table.OnEarlierLeasesExpired(new LogPosition(_era, 2));
+        ApplyAll();
+        Assert.Contains(_events, lockEvent => lockEvent.Kind == LockEventKind.Granted && lockEvent.Session.Number == waiter);
+    }
+
+    [Fact]
+    public void Lease_gap_within_a_primary_view_costs_no_locks_in_the_next_view()
+    {
+        _node.IsLeaseExpired = true;
+        _node.IsLeaseExpired = false;
+        Acquire();
+        ApplyAll();
+
+        Table.EndView();
+        BeginView(earlierLeasesExpired: false);
+        ApplyAll();
+
+        Assert.Equal([LockEventKind.Granted], _events.Select(lockEvent => lockEvent.Kind));
+        Assert.Equal(LockMode.Exclusive, Assert.Single(_node.Entries).Held);
+    }
+
+    [Fact]
     public void Node_lease_expiry_ends_only_sessions_that_hold_locks()
     {
         Acquire();
@@ -365,6 +429,14 @@ public sealed class SessionTests : ILockEffects
         var next = _node.OpenSession(default, default, Lease);
         _node.ResumeMigratedSession(next, _node.GetSessionId(_session), this);
         return next;
+    }
+
+    private void AssertSessionExpiresAt(Instant expiry)
+    {
+        _node.OnTick(new Instant(expiry.Nanoseconds - 1), this);
+        Assert.DoesNotContain(_events, static lockEvent => lockEvent.Kind == LockEventKind.Lost);
+        _node.OnTick(expiry, this);
+        Assert.Contains(_events, static lockEvent => lockEvent.Kind == LockEventKind.Lost);
     }
 
     private void Acquire(ulong request = 1, string name = "orders") =>

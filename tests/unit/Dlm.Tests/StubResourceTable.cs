@@ -4,12 +4,12 @@ using Membership.Replication;
 
 namespace Membership.Dlm.Tests;
 
-/// <summary>A stub for the resource table in which no absent node has been confirmed down.</summary>
+/// <summary>A stub for the resource table that knows only which absent nodes have been confirmed down.</summary>
 internal sealed class StubResourceTable : IReplicatedTable
 {
     public bool IsUnused => true;
 
-    public IReadOnlyCollection<NodeId> ConfirmedDown => [];
+    public IReadOnlyCollection<NodeId> ConfirmedDown { get; set; } = [];
 
     public void Apply(LogPosition position, NodeId sender, ReadOnlySpan<byte> operation)
     {
