@@ -153,6 +153,24 @@ public sealed class TruthTableTests(ITestOutputHelper output)
         }
     }
 
+    [Fact]
+    public void Nodes_without_votes_win_no_tie_after_all_nodes_with_votes_have_left()
+    {
+        NodeId[] nodes = [new(1), new(2), new(3)];
+        var options = new QuorumOptions
+        {
+            Self = nodes[0],
+            Voters = [new Voter(nodes[0], 0), new Voter(nodes[1], 0), new Voter(nodes[2], 1)],
+            AllowDownscale = true,
+            TieBreaker = TieBreakerKind.Lowest,
+        };
+        var record = CreateRecord(options, VotingConfiguration.Initial with { Excluded = [nodes[2]] }, nodes[..2]);
+
+        var decision = Decide(options, nodes[..2], _ => record, false, false, false);
+
+        Assert.Equal((0UL, false), (decision.Expected, decision.IsQuorate));
+    }
+
     private static long CheckAtMostOneQuorate(
         QuorumOptions options, IReadOnlyList<NodeId[]> partitions, Func<NodeId, QuorumRecord> recordOf, bool waits, bool fresh)
     {
