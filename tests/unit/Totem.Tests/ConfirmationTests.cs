@@ -1,3 +1,4 @@
+using Membership.Links;
 using Xunit;
 
 namespace Membership.Totem.Tests;
@@ -51,6 +52,31 @@ public sealed class ConfirmationTests
         ring.RunFor(TimeSpan.FromMilliseconds(500));
 
         Assert.Equal(last, ring[1].LastRingConfirmation);
+    }
+
+    /// <summary>Another member may have installed that ring and renewed its lease by those tokens (I41).</summary>
+    [Fact]
+    public void Last_token_before_a_ring_may_belong_to_a_ring_that_this_node_never_installed()
+    {
+        var ring = OrderingTests.CreateFormedRing(4);
+        var (core, viewCount) = (ring[2].Core, ring[2].Views.Count);
+        Instant? handledAt = null;
+        ring.ShouldDrop = (from, _, packet) =>
+        {
+            var isFirstRecovery = core.State == TotemState.Recovery && CountRecoveries() == 1;
+            if (from != 2 || packet[0] != (byte)PacketKind.Token || !isFirstRecovery) return false;
+            handledAt ??= ring.Now;
+            return true;
+        };
+        ring[2].LogEvents.Clear();
+
+        ring.Crash(4);
+        Assert.True(ring.RunUntil(() => ring[2].Views.Count > viewCount, TimeSpan.FromSeconds(5)));
+
+        Assert.Equal(2, CountRecoveries());
+        Assert.Equal(handledAt, core.GetLastTokenTimeBeforeRing(core.View!.Id.Ring));
+
+        int CountRecoveries() => ring[2].LogEvents.OfType<TotemLogEvent.Recovering>().Count();
     }
 
     [Fact]

@@ -159,6 +159,103 @@ public sealed class RegressionTests
     }
 
     [Fact]
+    public void Commit_token_keeps_obligations_to_a_node_that_a_forwarding_member_does_not_know()
+    {
+        var all = new NodeTable([new NodeId(1), new NodeId(2), new NodeId(3)]);
+        var withoutThird = new NodeTable([new NodeId(1), new NodeId(2)]);
+        var (sent, forwarded, received) = (new CommitToken(all), new CommitToken(withoutThird), new CommitToken(all));
+        var (obligations, packet) = (NodeSet.FromPosition(0).With(2), new byte[CommitToken.BytesMax]);
+        sent.ResetForRing(new RingId(all[0], 8, 1));
+        sent.HopCount = 1;
+        for (var position = 0; position < 2; position++) sent.AddMember(position, 1, 1, NodeSet.FromPosition(0).With(1));
+        sent.SetOldRingState(0, new OldRingState(new RingId(all[0], 4, 1), Seq.None, Seq.None, Seq.None, obligations, NodeSet.Empty));
+
+        Assert.True(forwarded.TryRead(packet.AsSpan(1, sent.Write(packet) - 1)));
+        Assert.True(received.TryRead(packet.AsSpan(1, forwarded.Write(packet) - 1)));
+
+        Assert.Equal(obligations, received.GetOldRingState(0).Obligations);
+    }
+
+    /// <summary>Without the rows, a node between two partitions would agree with each of them in turn, and no ring would last.</summary>
+    [Fact]
+    public void Node_that_refuses_a_commit_token_keeps_the_connectivity_rows_of_its_peers()
+    {
+        var ring = OrderingTests.CreateFormedRing(4);
+        var (commit, join) = (new CommitToken(ring.Table), new JoinMessage(ring.Table));
+        NodeSet? rowsAfterRefusal = null;
+        ring.ShouldDrop = (from, to, packet) =>
+        {
+            var hasRefused = ring[2].LogEvents.OfType<TotemLogEvent.CommitRefused>().Any();
+            if (hasRefused && from == 2 && packet[0] == (byte)PacketKind.Join && join.TryRead(packet.AsSpan(1)))
+                rowsAfterRefusal ??= join.NodesWithConnectivityRow;
+            if (!hasRefused && to == 2 && packet[0] == (byte)PacketKind.CommitToken && commit.TryRead(packet.AsSpan(1)))
+            {
+                // An outdated row, in which node 3 hears no other node.
+                commit.AddMember(2, commit.GetIncarnation(2), commit.GetGatherEpoch(2), NodeSet.FromPosition(2));
+                commit.Write(packet);
+            }
+
+            return hasRefused && to == 2;   // no later Join restores the rows
+        };
+
+        ring.Crash(4);
+
+        Assert.True(ring.RunUntil(() => rowsAfterRefusal is not null, Second * 2));
+        Assert.Equal(ring.Table.All.Without(3), rowsAfterRefusal);
+    }
+
+    [Fact]
+    public void Single_node_rings_merge_without_forming_again_alone()
+    {
+        var ring = OrderingTests.CreateFormedRing(2);
+        ring.DisconnectPair(1, 2);
+        ring.RunFor(Second * 10);
+        foreach (var node in ring.Nodes) node.Views.Clear();
+
+        ring.ReconnectPair(1, 2);
+        ring.RunFor(Second * 5);
+
+        Assert.All(ring.Nodes, node => Assert.Equal(2, Assert.Single(node.Views, view => !view.IsTransitional).Members.Count));
+    }
+
+    [Fact]
+    public void Merge_does_not_exclude_a_member_whose_Join_is_late()
+    {
+        var ring = OrderingTests.CreateFormedRing(3);
+        for (var node = 1; node <= 2; node++) ring.DisconnectPair(node, 3);
+        ring.RunFor(Second * 10);
+        ring[1].Views.Clear();
+        ring.ShouldDrop = (from, _, packet) => from == 2 && packet[0] == (byte)PacketKind.Join;
+        for (var node = 1; node <= 2; node++) ring.ReconnectPair(node, 3);
+        Assert.True(ring.RunUntil(() => ring[1].Core.State == TotemState.Gather, Second * 5));
+
+        ring.RunFor(Second / 2);
+        ring.ShouldDrop = (_, _, _) => false;
+        ring.RunFor(Second * 5);
+
+        Assert.Equal(3, Assert.Single(ring[1].Views, view => !view.IsTransitional).Members.Count);
+    }
+
+    [Fact]
+    public void Leaving_node_reports_only_messages_without_a_sequence_number_as_failed()
+    {
+        var ring = OrderingTests.CreateFormedRing(3);
+        ring.ShouldDrop = (from, _, packet) => from == 3 && packet[0] == (byte)PacketKind.Token && ring[1].DeliveredMessages.Count > 0;
+        ring[1].Submit("first");
+        ring[1].Submit("ordered", DeliveryLevel.Safe);
+        Assert.True(ring.RunUntil(() => ring[3].DeliveredMessages.Count > 0, Second));
+        ring.ShouldDrop = (_, to, _) => to == 1;
+        ring[1].Submit("queued");
+
+        ring[1].Core.Leave(ring.Now, ring[1]);
+        ring.RunFor(Second * 5);
+
+        Assert.True(ring[1].HasLeft);
+        Assert.Equal(("first", "first ordered"), (ring[1].DeliveredTexts, ring[2].DeliveredTexts));
+        Assert.Equal([3UL], ring[1].FailedMessageCounters);
+    }
+
+    [Fact]
     public void Survivors_deliver_the_same_messages_after_loss_and_a_crash_with_a_post_token_window()
     {
         for (var seed = 0; seed < 20; seed++)
