@@ -25,6 +25,25 @@ public sealed class HandshakeTests
             () => cluster.Nodes.All(node => node.Links.ReachableNodes == cluster.Table.All), TimeSpan.FromMilliseconds(300)));
     }
 
+    /// <summary>Each node may end up with some session of the other, so that neither lacks one and asks for it.</summary>
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    [InlineData(3)]
+    public void Restarted_node_becomes_reachable_after_an_outage_in_the_middle_of_its_handshake(int delivered)
+    {
+        using var cluster = new TestCluster(2).StartAndWaitUntilConnected();
+        var seen = 0;
+        cluster.ShouldDrop = packet => packet.Bytes[1] != 0 || ++seen > delivered;
+        cluster.Restart(cluster[2]);
+        cluster.RunFor(TimeSpan.FromSeconds(10));
+
+        cluster.ShouldDrop = _ => false;
+
+        Assert.True(
+            cluster.RunUntil(() => cluster.Nodes.All(node => node.Links.ReachableNodes == cluster.Table.All), TimeSpan.FromSeconds(5)));
+    }
+
     [Fact]
     public void Handshakes_complete_with_forty_percent_packet_loss()
     {
