@@ -1,5 +1,6 @@
 using System.Text;
 using Membership.Cpg;
+using Membership.Distribution;
 using Membership.Ideal;
 using Membership.Links;
 using Membership.Totem;
@@ -51,6 +52,9 @@ internal sealed class TestHost : IdealHost, INodeObserver
 
     public List<NodeLogEvent> LogEvents { get; } = [];
 
+    /// <summary>The file operations that the node has requested and the test has not yet performed.</summary>
+    public Queue<DistributionTask> DistributionTasks { get; } = [];
+
     public long DeliveredMessageCount { get; private set; }
 
     public int ReceiveQueueDiscardCount { get; private set; }
@@ -93,6 +97,8 @@ internal sealed class TestHost : IdealHost, INodeObserver
         LastTraceParent = message.TraceParent;
         if (IsRecording) GroupLog.Add($"{message.Group}: {FormatMembers([message.Sender])} says {Encoding.UTF8.GetString(payload)}");
     }
+
+    void INodeObserver.RunDistributionTask(DistributionTask task) => DistributionTasks.Enqueue(task);
 
     void INodeObserver.GroupMessageDropped(ulong counter) => GroupLog.Add($"dropped {counter}");
 
