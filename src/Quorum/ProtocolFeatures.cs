@@ -91,4 +91,7 @@ public static class ProtocolFeatures
 
     /// <summary>A node that counted as a mere voter is probed also if a view, and not an inventory, shows its keeper again.</summary>
     public const uint ProbesAfterExemption = ProtocolVersions.V6;
+
+    /// <summary>When two histories merge, the later operator command for each resource, server and node prevails.</summary>
+    public const uint MergedCommands = ProtocolVersions.V7;
 }

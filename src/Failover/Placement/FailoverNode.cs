@@ -482,6 +482,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
             FencingRequests = _fencingRequests.Latest,
             Copies = _copies.Reports,
             Records = Table.RememberRecords(_context.Self),
+            Commands = Table.State.History.Commands,
         }.Write(writer);
 
     void IInlineReplicatedTable.Write(StateWriter writer) => Table.Write(writer);

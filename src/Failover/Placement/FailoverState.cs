@@ -193,6 +193,9 @@ public sealed record FailoverState(
     /// <summary>The digest of the active configuration; 0 if there is none yet.</summary>
     public ulong ConfigurationDigest { get; init; }
 
+    /// <summary>The absent nodes that may have acknowledged commands with the witness's votes, which this table lacks.</summary>
+    public IReadOnlyList<NodeId> NodesWithUnknownCommands { get; init; } = [];
+
     /// <summary>The absent nodes that stopped cleanly and are not fenced automatically, in ascending order.</summary>
     public IReadOnlyList<NodeId> LeftCleanly { get; init; } = [];
 

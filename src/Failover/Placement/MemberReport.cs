@@ -92,6 +92,9 @@ internal sealed record MemberReport(KeeperState Keeper, bool IsLeaving, ulong Di
     /// <summary>The fencing requests of the member's clients.</summary>
     public IReadOnlyList<FencingRequest> FencingRequests { get; init; } = [];
 
+    /// <summary>The operator commands in the member's own table that some node may not have stored.</summary>
+    public IReadOnlyCollection<RecordedCommand> Commands { get; init; } = [];
+
     public void Write(StateWriter writer)
     {
         writer.WriteByte((byte)Keeper);
@@ -129,6 +132,7 @@ internal sealed record MemberReport(KeeperState Keeper, bool IsLeaving, ulong Di
         CopyReport.WriteAll(writer, Copies);
         RememberedRecord.WriteAll(writer, Records);
         FencingRequest.WriteAll(writer, FencingRequests);
+        RecordedCommand.WriteAll(writer, Commands);
     }
 
     public static MemberReport Read(NodeId node, ref StateReader reader)
@@ -151,6 +155,7 @@ internal sealed record MemberReport(KeeperState Keeper, bool IsLeaving, ulong Di
             Copies = CopyReport.ReadAll(ref reader),
             Records = RememberedRecord.ReadAll(ref reader),
             FencingRequests = FencingRequest.ReadAll(ref reader),
+            Commands = RecordedCommand.ReadAll(ref reader),
         };
     }
 

@@ -71,8 +71,6 @@ public sealed record ServerPool(IReadOnlyList<ServerIntent> Intents, ulong Obser
 
     public ServerIntent GetIntent(string server) => Intents.FirstOrDefault(each => each.Server == server) ?? new(server);
 
-    public ServerObservation? FindObservation(string server) => Observations.FirstOrDefault(each => each.Applied.Server == server);
-
     internal ServerPool After(Operation.ServerCommand command)
     {
         var (server, mode, weight) = command.Intent;

@@ -13,7 +13,7 @@ public static class Redaction
     private static readonly HashSet<string> PublicProblemKinds =
     [
         "no-quorum", "partition", "ring-stalled", "ring-forming", "link-down", "link-narrow", "wrong-key",
-        "node-lost", "node-frozen", "node-deaf", "node-unheard", "node-held-out", "node-twins", "node-standby",
+        "node-lost", "node-frozen", "node-deaf", "node-unheard", "node-held-out", "node-twins", "node-standby", "commands-unknown",
         "keeper-missing", "keeper-version", "resource-stopped", "resources-differ", "served-twice",
         "disk-full", "disk-low", "disk-failing", "certificate", "clock", "stalls", "client-slow",
         "restart-needed", "upgrade", "versions", "fault-injection", "report-unreadable", "balancer-server-drained",

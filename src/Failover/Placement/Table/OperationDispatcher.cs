@@ -2,6 +2,7 @@ using Membership.Failover.Activity;
 using Membership.Failover.Fencing;
 using Membership.Failover.Lifecycle;
 using Membership.Links;
+using Membership.Quorum;
 
 namespace Membership.Failover.Table;
 
@@ -25,6 +26,19 @@ internal readonly struct OperationDispatcher(TableState state)
             or Operation.DepartureRecalled or Operation.Promote or Operation.Rebuild or Operation.ServerCommand
             or Operation.ConfirmStopped)
             Activity.Disks.Await(Activity.Position);
+    }
+
+    /// <summary>Applies a command of another history. One for an instance that is not configured waits for the configuration.</summary>
+    public void ApplyMerged(RecordedCommand merged)
+    {
+        var entry = merged.Instance is { } name && Catalog.Find(name) is { Activity.IsRemoved: false } found ? found : null;
+        switch (merged.Command)
+        {
+            case Operation.Standby standby: SetStandby(standby); break;
+            case Operation.ResourceCommand command when entry is not null: InstanceEvents.OnCommand(Catalog, entry, command); break;
+            case Operation.ServerCommand command when entry is not null: entry.Record.Servers = entry.Record.Servers.After(command); break;
+            default: break;
+        }
     }
 
     /// <summary>Applies an operation about one instance. Returns false if it is of another kind or the instance is unknown.</summary>
@@ -61,6 +75,7 @@ internal readonly struct OperationDispatcher(TableState state)
                 break;
             case Operation.ServerCommand command when Catalog.Find(command.Name) is { } entry:
                 entry.Record.Servers = entry.Record.Servers.After(command);
+                if (!entry.Activity.IsRemoved) Record(command);
                 break;
             case Operation.ServerReport report when Catalog.Find(report.Name) is { } entry:
                 if (entry.IsCurrentHolder(sender, report.StartNumber)) entry.Record.Servers = entry.Record.Servers.After(report);
@@ -126,8 +141,10 @@ internal readonly struct OperationDispatcher(TableState state)
             case Operation.ConfirmAbsence down:
                 AbsenceEvidence.OnConfirmedDown(Activity, down.Node, down.AbsenceId, down.IsPermanent);
                 break;
-            case Operation.Standby { IsOn: true } standby: state.Standby.Add(standby.Node); break;
-            case Operation.Standby online: state.Standby.Remove(online.Node); break;
+            case Operation.Standby standby:
+                SetStandby(standby);
+                Record(standby);
+                break;
             case Operation.ConfigurationRead read: state.Members[sender] = member with { Digest = read.Digest }; break;
             case Operation.ReadinessReport readiness: state.Members[sender] = member.WithNotReady(readiness.NotReady); break;
             case Operation.ConnectivityReport report:
@@ -152,6 +169,18 @@ internal readonly struct OperationDispatcher(TableState state)
             && state.Members.TryGetValue(node, out var member) && member.IsLeaving)
             state.Members[node] = member with { WasReleasedWhileLeaving = true };
         InstanceEvents.OnCommand(Catalog, entry, command);
+        if (!entry.Activity.IsRemoved) Record(command with { Name = entry.Name });
+    }
+
+    private void SetStandby(Operation.Standby standby)
+    {
+        if (standby.IsOn) state.Standby.Add(standby.Node);
+        else state.Standby.Remove(standby.Node);
+    }
+
+    private void Record(Operation command)
+    {
+        if (Activity.ProtocolVersion >= ProtocolFeatures.MergedCommands) state.History.Record(Activity.Position, command);
     }
 
     private void ApplyInventory(NodeId sender, Operation.KeeperInventory inventory)

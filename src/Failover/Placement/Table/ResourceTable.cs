@@ -76,6 +76,8 @@ internal sealed class ResourceTable(TableState state, Dictionary<ulong, IReadOnl
 
     private FencingSteps FencingSteps => new(state.Fencing, Activity, state);
 
+    private bool AreAllFilesActive => state.Members.Values.All(member => member.Digest == state.Digest);
+
     public bool IsMember(NodeId node) => Nodes.IsMember(node);
 
     /// <summary>Returns the id of a node's current absence.</summary>
@@ -97,6 +99,7 @@ internal sealed class ResourceTable(TableState state, Dictionary<ulong, IReadOnl
         LogPosition position, IReadOnlyList<ReportingMember> members, bool earlierLeasesExpired,
         uint protocolVersion = ProtocolVersions.Newest)
     {
+        List<RecordedCommand> otherCommands = [.. members.Where(MayHaveAcknowledgedAlone).SelectMany(static each => each.Report.Commands)];
         var reconciliation = ViewReconciliation.Install(Activity, new ViewStart(position, members, earlierLeasesExpired)
         {
             ConfiguredNodes = [.. Quorum?.Members.Select(static member => member.Node) ?? []],
@@ -112,10 +115,13 @@ internal sealed class ResourceTable(TableState state, Dictionary<ulong, IReadOnl
         state.EndingQuorum.Clear();
         state.EndingQuorum.UnionWith(from member in members where member.Report.EndsQuorum select member.Node);
         (state.ConnectivityReports, state.HasPendingConnectivity) = (0, false);
+        state.TableHolders = [.. Nodes.AllNodes.Union(Quorum?.NodesQuorateAlone ?? [])];
+        if (protocolVersion >= ProtocolFeatures.MergedCommands) state.History.BeginView(Nodes);
+        foreach (var command in state.History.Merge(otherCommands)) new OperationDispatcher(state).ApplyMerged(command);
         ActivateAgreedConfiguration();
         reconciliation.ApplyReports();
         Catalog.CopyTable.BeginView(position, members);
-        if (Catalog.CopyTable.Records.Count > 0) Activity.Disks.Await(position);
+        if (Catalog.CopyTable.Records.Count > 0 || state.History.Commands.Count > 0) Activity.Disks.Await(position);
         FencingSteps.BeginView(members);
         foreach (var entry in Catalog.Entries) InstanceEvents.OnViewBegan(Catalog, entry);
         Advance();
@@ -152,6 +158,7 @@ internal sealed class ResourceTable(TableState state, Dictionary<ulong, IReadOnl
         foreach (var part in operation.ListParts()) new OperationDispatcher(state).Apply(sender, part);
         if (operation is Operation.ServerReport or Operation.ReplayReported) return;
         if (operation is Operation.ConfigurationRead) ActivateAgreedConfiguration();
+        if (operation is Operation.Stored or Operation.ConfigurationRead) ForgetStoredCommands();
         Advance();
     }
 
@@ -162,8 +169,7 @@ internal sealed class ResourceTable(TableState state, Dictionary<ulong, IReadOnl
         PlacementSteps = Transitions.Advance(Catalog, state.GetCandidates());
 
         // A member's file may still have a resource that the adopted table has never had.
-        if (state.Members.Values.All(member => member.Digest == state.Digest))
-            Catalog.CopyTable.RemoveUnknown(name => Catalog.Find(name) is { Spec.IsPrimaryRole: true });
+        if (AreAllFilesActive) Catalog.CopyTable.RemoveUnknown(name => Catalog.Find(name) is { Spec.IsPrimaryRole: true });
     }
 
     /// <summary>Activates the configuration that all members have in their files. Until they agree, the active one stays.</summary>
@@ -173,7 +179,12 @@ internal sealed class ResourceTable(TableState state, Dictionary<ulong, IReadOnl
         if (digest == state.Digest || state.Members.Values.Any(member => member.Digest != digest)) return;
         if (digest == MemberReport.WithheldDigest) return;
         state.Digest = digest;
+        var waiting = state.History.ListUnconfigured(Catalog);
         Catalog.Configure(configurations[digest]);   // this node has reported that digest too
+
+        // The commands for an instance end with it, so that a later one with the same name does not get them.
+        state.History.Forget(state.History.ListUnconfigured(Catalog).Except(waiting));
+        foreach (var command in waiting) new OperationDispatcher(state).ApplyMerged(command);
     }
 
     /// <summary>Returns all instances in table order, as they concern one node.</summary>
@@ -284,6 +295,7 @@ internal sealed class ResourceTable(TableState state, Dictionary<ulong, IReadOnl
     {
         ConfigurationDigest = state.Digest,
         Standby = [.. state.Standby],
+        NodesWithUnknownCommands = [.. state.History.UnknownFrom],
         Attributes = state.Members.Where(static member => member.Value.Attributes.Count > 0)
             .ToDictionary(static member => member.Key, static member => member.Value.Attributes),
         NodesWithOtherConfiguration = [.. state.Members.Keys.Where(node => state.Members[node].Digest != state.Digest)],
@@ -300,6 +312,21 @@ internal sealed class ResourceTable(TableState state, Dictionary<ulong, IReadOnl
 
     /// <summary>Returns a table with another state, and with the configurations, position and quorum state of this one.</summary>
     public ResourceTable WithState(TableState other) => new(other, configurations) { Position = Position, Quorum = Quorum };
+
+    /// <summary>
+    /// Returns true if the member may have acknowledged a command that this table lacks. What only another member has was never
+    /// acknowledged, and must not take effect when that member returns, perhaps weeks later.
+    /// </summary>
+    private bool MayHaveAcknowledgedAlone(ReportingMember member) =>
+        Nodes.WasPrimaryApart(member) || Quorum?.NodesQuorateAlone.Contains(member.Node) == true;
+
+    /// <summary>No history can lack a command that every node has on its disk, so a complete cluster keeps none.</summary>
+    private void ForgetStoredCommands()
+    {
+        var waiting = AreAllFilesActive ? [] : state.History.ListUnconfigured(Catalog);
+        state.History.Forget(state.History.Commands.Except(waiting).Where(
+            command => Array.TrueForAll(state.TableHolders, node => Activity.Disks.HasStored(node, command.Position))));
+    }
 
     private void UpdateEvacuation()
     {

@@ -25,6 +25,7 @@ internal static class TableCodec
 
         state.Fencing.Records.Write(writer, isDurable);
         state.Catalog.CopyTable.Write(writer, isDurable);
+        state.History.Write(writer);
     }
 
     /// <summary>Reads a table. Returns null, and fails the reader, if the bytes are malformed.</summary>
@@ -43,10 +44,15 @@ internal static class TableCodec
 
         var records = FencingRecords.Read(ref reader);
         var copyTable = CopyTable.Read(ref reader, isDurable);
+        var history = CommandHistory.Read(ref reader);
         if (ResourceRelations.AreMalformed(resources.Select(static resource => resource.Spec))) reader.MarkFailed();
         if (reader.HasFailed) return null;
         foreach (var instance in instances) activity.Add(instance);
-        var state = new TableState(new InstanceCatalog(activity) { CopyTable = copyTable }, new FencingState(records)) { Digest = digest };
+        var state = new TableState(new InstanceCatalog(activity) { CopyTable = copyTable }, new FencingState(records))
+        {
+            Digest = digest,
+            History = history,
+        };
         state.Catalog.Load(resources);
         state.Standby.UnionWith(standby);
         return state;

@@ -69,6 +69,11 @@ internal sealed class TableState(InstanceCatalog catalog, FencingState fencing) 
     /// <summary>The nodes that an operator keeps free of resources.</summary>
     public SortedSet<NodeId> Standby { get; private init; } = [];
 
+    public CommandHistory History { get; init; } = new();
+
+    /// <summary>The nodes that may have a table of their own: all configured ones, and removed ones that can be quorate alone.</summary>
+    public NodeId[] TableHolders { get; set; } = [];
+
     public SortedDictionary<NodeId, MemberStatus> Members { get; private init; } = [];
 
     /// <summary>The leaving members that expect the quorum to end. While there is one, no member may run resources.</summary>
@@ -135,6 +140,8 @@ internal sealed class TableState(InstanceCatalog catalog, FencingState fencing) 
     {
         Digest = Digest,
         Standby = [.. Standby],
+        History = History.Copy(),
+        TableHolders = TableHolders,
         Members = new(Members),
         EndingQuorum = [.. EndingQuorum],
         ConnectivityReports = ConnectivityReports,

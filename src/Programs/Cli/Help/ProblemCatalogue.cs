@@ -203,6 +203,10 @@ internal static class ProblemCatalogue
             "A node encrypts its packets with a different cluster key.",
             "Copy the key file to that node, run `mbr config apply --local` if it is managed, and restart its daemon."),
         new("node-standby", "note", "An operator put a node in standby, so its services move away.", "Run `mbr node online NODE`."),
+        new("commands-unknown", "note",
+            "An absent node may have had the witness's votes while this partition was away. The "
+            + "[commands](guarantees.md#operator-commands) that it acknowledged then take effect when it returns.",
+            "Bring the node back. Until then, repeat the commands that must apply, or give their opposites; the later command prevails."),
         new("node-unhealthy", "warning",
             "A [health agent](../recipes/placement.md#node-health) has set one of the node's `#health` attributes to `red`, or the "
             + "daemon has, for a full or hung state disk or a lease that keeps expiring. Resources avoid the node while a healthier one "

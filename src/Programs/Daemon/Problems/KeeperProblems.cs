@@ -36,6 +36,12 @@ internal static class KeeperProblems
                     ProblemKind.Standby, node, $"{node} was put in standby by an operator, so no service starts there.",
                     "Bring the node online to let it run services again.")
                 { SuggestedCommand = $"mbr node online {node}" };
+            foreach (var node in state.NodesWithUnknownCommands.Select(facts.NameOf))
+                yield return new Problem(
+                    ProblemKind.CommandsUnknown, node,
+                    $"{node} may have served with the witness while this partition was away. Any stop, hold or standby that it "
+                    + "acknowledged then is unknown here, and takes effect when it returns.",
+                    $"Bring {node} back. Until then, repeat the commands that must apply here; a later command prevails.");
             foreach (var (node, attributes) in state.Attributes)
             {
                 if (attributes.Where(static each => each.IsUnhealthy).Select(static each => each.Name).ToList() is [_, ..] red)

@@ -71,6 +71,7 @@ internal sealed record ProblemKind(string Name, params ProblemLevel[] Levels)
     public static readonly ProblemKind DuplicateNodeId = new("node-twins", Warning);
     public static readonly ProblemKind WrongKey = new("wrong-key", Warning);
     public static readonly ProblemKind Standby = new("node-standby", Note);
+    public static readonly ProblemKind CommandsUnknown = new("commands-unknown", Note);
     public static readonly ProblemKind NodeUnhealthy = new("node-unhealthy", Warning);
     public static readonly ProblemKind KeeperMissing = new("keeper-missing", Warning, Critical);
     public static readonly ProblemKind KeeperVersion = new("keeper-version", Note);
@@ -140,6 +141,7 @@ internal sealed record ProblemKind(string Name, params ProblemLevel[] Levels)
         FenceSecretExposed, FenceAfter,
         NodeFencedAndOff, WatchdogUnusable,
         NodeLost, NodeFrozen, NodeReceivesNothing, NodePairDisconnected, NodeNotAdmitted, DuplicateNodeId, WrongKey, Standby, KeeperMissing,
+        CommandsUnknown,
         NodeUnhealthy, Partition, KeeperVersion, NftToolMissing, LinkDown, LinkLossy, LinkLowMtu, NameUnresolved, NameMismatch, Witness,
         DiskFull, DiskLow, DiskFailing, CheckpointsUnavailable, CheckpointsNotStored, CheckpointsNotMoved, CheckpointsAlmostFull,
         ConfigurationFileError, ConfigurationNotApplied, ConfigurationNotInstalled, BackupsDiffer, RestartNeeded,

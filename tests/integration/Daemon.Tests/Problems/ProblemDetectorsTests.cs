@@ -304,6 +304,16 @@ public sealed class ProblemDetectorsTests
     }
 
     [Fact]
+    public void Absent_node_that_may_have_acknowledged_commands_is_a_note()
+    {
+        var table = ProblemFactsBuilder.CreateFailoverState() with { NodesWithUnknownCommands = [ProblemFactsBuilder.NodeIdAt(1)] };
+
+        var problem = Assert.Single(new ProblemFactsBuilder(3) { Resources = table }.DetectProblems());
+
+        Assert.Equal(("commands-unknown:n2", ProblemLevel.Note), (problem.Id, problem.Level));
+    }
+
+    [Fact]
     public void Hold_stop_and_standby_by_an_operator_are_notes()
     {
         var table = ProblemFactsBuilder.CreateFailoverState(
