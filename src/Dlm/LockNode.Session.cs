@@ -93,5 +93,16 @@ public sealed partial class LockNode
         /// one instance.
         /// </summary>
         public static LocalLock ForHeldMode(LockMode mode) => SharedInstancesByMode[(int)mode];
+
+        /// <summary>The mode of the client's unanswered conversion, if any.</summary>
+        public LockMode? RequestedMode => (PendingRequest as LockOperation.Convert)?.Mode;
+
+        /// <summary>Returns true if an event cannot answer the client, because it answers a downgrade that the node has repeated.</summary>
+        public bool IsUnrequested(in LockEvent lockEvent) => Held is { } held && lockEvent.Kind switch
+        {
+            LockEventKind.Granted => lockEvent.Mode == held && RequestedMode is { } requested && requested != held,
+            LockEventKind.Busy or LockEventKind.Deadlock => PendingRequest is null,
+            _ => false,
+        };
     }
 }

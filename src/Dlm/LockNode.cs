@@ -417,7 +417,7 @@ public sealed partial class LockNode : ISnapshotReplicatedTable
 
         if (lockEvent.Kind == LockEventKind.Resumed) CompleteMigration(lockEvent.Session, session, effects);
         else if (lockEvent.Request == 0) EndSession(lockEvent.Session.Number, effects);
-        if (!session.Locks.TryGetValue(lockEvent.Request, out var local)) return;
+        if (!session.Locks.TryGetValue(lockEvent.Request, out var local) || local.IsUnrequested(lockEvent)) return;
         if (lockEvent.Kind == LockEventKind.Granted)
         {
             session.Locks[lockEvent.Request] = LocalLock.ForHeldMode(lockEvent.Mode);
@@ -477,6 +477,33 @@ public sealed partial class LockNode : ISnapshotReplicatedTable
     }
 
     /// <summary>
+    /// Reports the state of a lock to its session. A table from another history may lack a conversion that the client was told of, and a
+    /// client expects no grant that it has not requested. A lost downgrade is therefore repeated, and a lost upgrade ends the lock.
+    /// </summary>
+    private void ReconcileLock(SessionId id, LockEntry entry, LocalLock local, ILockEffects effects)
+    {
+        var reportedMode = local.Held;
+        if (entry.HeldMode is { } held && local.Held is { } known && held != known && held != local.RequestedMode)
+        {
+            var isLostDowngrade = LockModes.IsNoStrongerThan(known, held);
+            if (isLostDowngrade && !_table.MayBeStale)
+            {
+                reportedMode = held;
+                if (local.PendingRequest is null)
+                    SubmitOrQueue(new LockOperation.Convert(id.Number, entry.RequestNumber, known, Waits: false), effects);
+            }
+            else if (!isLostDowngrade && local.PendingRequest is null)
+            {
+                NotifySession(new LockEvent(id, entry.RequestNumber, LockEventKind.Lost), effects);
+                SubmitOrQueue(new LockOperation.Release(id.Number, entry.RequestNumber, IsReplay: true), effects);
+                return;
+            }
+        }
+
+        ReportEntryState(id, entry, reportedMode, effects);
+    }
+
+    /// <summary>
     /// Reconciles each session with the table after a view change or a lease gap. The table may be stale, so requests that vanished
     /// unanswered are resent, and releases are repeated.
     /// </summary>
@@ -508,7 +535,7 @@ public sealed partial class LockNode : ISnapshotReplicatedTable
             foreach (var (request, local) in session.Locks.ToList())
             {
                 var entry = _table.Find(id, request);
-                if (entry is not null) ReportEntryState(id, entry, local.Held, effects);
+                if (entry is not null) ReconcileLock(id, entry, local, effects);
                 else if (local.Held is not null) NotifySession(new LockEvent(id, request, LockEventKind.Lost), effects);
                 if (entry?.WantedMode is null && session.Locks.GetValueOrDefault(request) is { PendingRequest: { } pendingRequest } now
                     && now.OperationNumber <= applied && !SubmitRequest(session, request, now, pendingRequest, effects))
