@@ -28,6 +28,7 @@ public sealed class NodeText : IEquatable<NodeText>
     /// <summary>Refers to nodes as "node 3" or "nodes 1, 2 and 3".</summary>
     public static NodeText FromNodeList(IReadOnlyList<NodeId> nodes)
     {
+        if (nodes.Count == 0) return "no node";
         if (nodes.Count == 1) return $"node {nodes[0]}";
         return $"nodes {Join(", ", nodes.SkipLast(1).Select(static NodeText (node) => $"{node}"))} and {nodes[^1]}";
     }

@@ -110,6 +110,7 @@ internal sealed class KeyCoordinator(QuorumNode quorum, ConfigurationDistributor
     {
         var state = quorum.State;
         if (state.IsSynchronizing || !distributor.IsInView) return (ApplyOutcome.Unknown, "the membership is changing");
+        if (!PresentNodes.Any()) return (ApplyOutcome.Refused, "this node is no longer configured, and reaches no node that is");
         if (phase == KeyPhase.Offer) return null;
         if (state.Members.Where(static member => !member.IsPresent).Select(static member => member.Node).ToList() is [_, ..] absent)
             return (ApplyOutcome.Refused,
