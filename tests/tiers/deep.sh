@@ -4,7 +4,7 @@
 # Most searches run for a fixed time, so a faster machine searches more. Repeat a part to search further.
 
 mutant_shards=12
-deep_parts=(fuzz activity simulator simulator-resources simulator-data explore coyote exhaustive unit-seeds soak model activity-mutants)
+deep_parts=(fuzz activity simulator explore coyote exhaustive unit-seeds soak model activity-mutants)
 for ((shard = 1; shard <= mutant_shards; shard++)); do deep_parts+=("mutants-$shard"); done
 
 # The model checker needs no build, and the mutants are built in a copy of the tree.
@@ -16,21 +16,22 @@ simulate() {
         --base "$MEMBERSHIP_TEST_SEED" --jobs "$(nproc)"
 }
 
-# simulate_mixes MINUTES MIX...: one campaign of this length for each mix of faults. Each campaign counts as one test.
-simulate_mixes() {
-    local mix options failed=0
-    for mix in "${@:2}"; do
-        read -ra options <<<"$mix"
-        simulate --minutes "$1" "${options[@]}" || failed=$((failed + 1))
-    done
-    echo "$(($# - 1 - failed)) passed, $failed failed, 0 skipped"
-    ((failed == 0))
+# All workloads in one process under coverlet, for a processor time in seconds. Then lists the methods that no run has reached.
+deep_simulator() {
+    local copy=.build/simulator collector status=0
+    collector=$(dotnet msbuild tests/tools/Simulation -getProperty:PkgCoverlet_Collector)/build/net10.0
+
+    # Coverlet rewrites the assemblies, so it gets a copy.
+    rm -rf "$copy" && mkdir -p "$copy" && cp -r tests/tools/Simulation/bin/Release/net10.0 "$copy/bin"
+    MEMBERSHIP_SIMULATOR_CPU=${MEMBERSHIP_SIMULATOR_CPU:-1500} DOTNET_TieredPGO=1 DOTNET_GCHeapHardLimit=0x180000000 \
+        dotnet test "$copy/bin/Membership.Simulation.dll" --filter SimulationTests.Random_seeds --logger 'console;verbosity=detailed' \
+        --test-adapter-path "$collector" --settings tests/tools/Simulation/Coverage/coverlet.runsettings \
+        --results-directory "$copy/results" || status=1
+    one_test print_unreached "$status" "$copy"/results/*/coverage.json
 }
 
-deep_simulator() { simulate_mixes 5 '--nodes 5' '--nodes 3 --contention'; }
-deep_simulator-resources() { simulate_mixes 3 '--fencing --services' '--owners --placement --readiness --sets' --ride-through --hiccups \
-  --edits '--edits --faults' --mounts; }
-deep_simulator-data() { simulate_mixes 3 --copies --checkpoints --applies '--nodes 3 --lock-restarts' '--nodes 3 --chosen-leases'; }
+# print_unreached STATUS FILE: fails if the campaign has ended with that status, or has reached too little.
+print_unreached() { dotnet tests/tools/Simulation/bin/Release/net10.0/Membership.Simulation.dll --unreached "$2" && return "$1"; }
 
 # Six virtual hours with faults that nobody repairs.
 deep_soak() { one_test simulate --soak 6h --seeds 20; }

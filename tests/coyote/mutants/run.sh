@@ -11,7 +11,7 @@
 #
 # The first line of a bug names who should find it, cheapest first, for example:
 #   # finder: unit:tests/unit/Quorum.Tests simulator
-#   simulator[:MIX]         fresh seeds of tests/tools/Simulation, with --MIX (fencing, owners, contention)
+#   simulator[:WORK[:MODE]] fresh seeds of tests/tools/Simulation, with these workloads and this quorum mode if they are given
 #   unit:PROJECT[:NAME]     the tests of a project, or those of it whose full name contains NAME
 #   explorer:SUITE          that suite of the project's explorer
 #   coyote[:TEST]           the tests of tests/coyote/Partitions, or that one; the trace of a find must replay in a new process
@@ -116,19 +116,20 @@ skipped=0
 
 # Fresh seeds until one fails or the time is spent. The limit of the shell ends a run that makes time stand still unnoticed.
 simulate() {
-    local limit=$((4 * cpu)) left total=0 seed mix=()    # some bugs need 30 s on average, and a search ends at its first find
+    local limit=$((4 * cpu)) left total=0 seed workloads quorum    # some bugs need 30 s on average, and a search ends at its first find
     [[ $1 != control/* ]] || limit=$cpu
     left=$limit
-    [[ $2 != simulator:* ]] || mix=("--${2#simulator:}")
+    IFS=: read -r _ workloads quorum <<< "$2"
+    local options=(${workloads:+--workloads "$workloads"} ${quorum:+--quorum "$quorum"})
     while :; do
-        timed $((2 * limit + 60)) dotnet "$1/$simulation" "${mix[@]}" --base "$base" --skip "$skipped" --cpu "$left" --failures 1
+        timed $((2 * limit + 60)) dotnet "$1/$simulation" "${options[@]}" --base "$base" --skip "$skipped" --cpu "$left" --failures 1
         total=$(awk -v a="$total" -v b="$spent" 'BEGIN { printf "%.1f", a + b }')
         left=$(awk -v a="$limit" -v b="$total" 'BEGIN { print (a > b ? int(a - b) : 0) }')
         spent=$total
         [[ $(grep -m1 '^FAILED seed' run.log || true) =~ ^FAILED\ seed\ ([0-9]+):\ ([^:]+):\ (.*) ]] || return 1
         seed=${BASH_REMATCH[1]} what="${BASH_REMATCH[2]}: ${BASH_REMATCH[3]} (seed $seed)"
         [[ $1 != control/* ]] || { skipped+=,$seed; return 0; }
-        nice dotnet "control/tests/tools/Simulation/$simulation" "${mix[@]}" --seed "$seed" > control.log 2>&1 && return 0
+        nice dotnet "control/tests/tools/Simulation/$simulation" "${options[@]}" --seed "$seed" > control.log 2>&1 && return 0
         skipped+=,$seed
         ((left > 0)) || return 1
     done

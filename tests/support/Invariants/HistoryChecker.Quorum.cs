@@ -6,7 +6,7 @@ namespace Membership.Invariants;
 /// <summary>Checks the invariants that a reported quorum state can violate: I29, I30 and I32.</summary>
 public sealed partial class HistoryChecker
 {
-    private readonly Dictionary<int, (View View, bool IsQuorate)> _quorumStates = [];
+    private readonly Dictionary<int, (View View, QuorumState State)> _quorumStates = [];
     private readonly Dictionary<RingId, List<string>> _quorumStatesByRing = [];
     private readonly Dictionary<(int Incarnation, RingId Ring), int> _quorumReportCounts = [];
     private readonly HashSet<RingId> _primaries = [];
@@ -36,12 +36,17 @@ public sealed partial class HistoryChecker
         QuorumReportCount++;
         if (state.View is not { } view) return;
         var node = _incarnations[incarnation];
-        _quorumStates[incarnation] = (view, state.IsQuorate);
+
+        // Which nodes block an upgrade depends on the node's own release, so a report of only that is not common to all members.
+        var isLocalNews = _quorumStates.TryGetValue(incarnation, out var last) && last.View.Id == view.Id && !last.State.IsSynchronizing
+            && Summarize(last.State) == Summarize(state) && !last.State.NodesBlockingUpgrade.SequenceEqual(state.NodesBlockingUpgrade)
+            && last.State.ProtocolVersion == state.ProtocolVersion;
+        _quorumStates[incarnation] = (view, state);
         if (!view.Members.Contains(node.Name))
             ReportViolation("I32", $"{node} reported a quorum state for view {view.Id}, of which it is not a member");
         if (state.IsQuorate && state.IsSynchronizing)
             ReportViolation("I32", $"{node} reported quorum in view {view.Id} before all members' quorum reports had arrived");
-        if (state is { IsSynchronizing: false, IsWithdrawn: false }) CheckQuorumStateAgreement(node, view, state);
+        if (state is { IsSynchronizing: false, IsWithdrawn: false } && !isLocalNews) CheckQuorumStateAgreement(node, view, state);
         if (state.IsQuorate) CheckSingleQuoratePartition(node, view, at);
     }
 
@@ -49,8 +54,7 @@ public sealed partial class HistoryChecker
     private void CheckQuorumStateAgreement(IncarnationRecord node, View view, QuorumState state)
     {
         var ring = view.Id.Ring;
-        var reported = $"{(state.IsQuorate ? "quorate" : "not quorate")} {state.Votes}/{state.Needed}/{state.Expected} epoch "
-            + $"{state.Epoch}: {state.Reason}";
+        var reported = Summarize(state);
         if (!_quorumStatesByRing.TryGetValue(ring, out var ringStates)) _quorumStatesByRing.Add(ring, ringStates = []);
         var position = _quorumReportCounts.GetValueOrDefault((node.IndexInFrame, ring));
         _quorumReportCounts[(node.IndexInFrame, ring)] = position + 1;
@@ -67,7 +71,7 @@ public sealed partial class HistoryChecker
         if (!RequiresSingleQuoratePartition) return;
         foreach (var (other, reported) in _quorumStates)
         {
-            if (!reported.IsQuorate || _incarnations[other].StopReason is not null || HaveCommonNode(reported.View, view)) continue;
+            if (!reported.State.IsQuorate || _incarnations[other].StopReason is not null || HaveCommonNode(reported.View, view)) continue;
             ReportViolation(
                 "I29",
                 $"split brain at {at / 1e6:F3} ms: {node} is quorate in {FormatViewMembers(view)} while {_incarnations[other]} is quorate "
@@ -80,6 +84,9 @@ public sealed partial class HistoryChecker
                 "I30", $"primary view {FormatViewMembers(view)} shares no member with the previous primary view {FormatViewMembers(last)}");
         _lastPrimary = view;
     }
+
+    private static string Summarize(QuorumState state) =>
+        $"{(state.IsQuorate ? "quorate" : "not quorate")} {state.Votes}/{state.Needed}/{state.Expected} epoch {state.Epoch}: {state.Reason}";
 
     private static bool HaveCommonNode(View left, View right) =>
         left.Members.Any(member => right.Members.Any(other => other.Node == member.Node));

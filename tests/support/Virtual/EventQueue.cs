@@ -18,12 +18,6 @@ public enum ScheduledEventKind : byte
     /// <summary>A slow or paused node resumes processing its inputs.</summary>
     Wake,
 
-    /// <summary>A step of the fault plan begins.</summary>
-    Step,
-
-    /// <summary>A step of the fault plan ends.</summary>
-    StepEnd,
-
     /// <summary>A callback scheduled with <see cref="SimulatedCluster.ScheduleAt"/> runs.</summary>
     Call,
 }

@@ -1,10 +1,11 @@
 using Membership.Failover;
+using Membership.Links;
 using Membership.Replication;
 
 namespace Membership.Virtual;
 
 /// <summary>
-/// Records operator start and stop commands, and checks that every later resource table reflects the acknowledged ones (I43).
+/// Checks that every later resource table reflects the acknowledged commands to stop, hold or put into standby, and their opposites (I43).
 /// Draining and enabling a resource's server is checked in the same way (I70).
 /// </summary>
 /// <param name="world">The simulation that provides the clock.</param>
@@ -15,14 +16,31 @@ internal sealed class OperatorCommandChecker(SimulatedCluster world)
 
     private readonly List<Command> _commands = [];
 
-    /// <summary>An operator command to stop or start a resource.</summary>
-    private sealed record Command(SimulatedHost Host, int Generation, ulong Number, string Resource, bool IsStopped, long SubmittedAt)
+    private enum Mark
     {
-        /// <summary>The node's table had the resource. Otherwise the daemon refuses the command, so it need not take effect.</summary>
-        public required bool IsResourceKnown { get; init; }
+        Stopped,
+        Held,
+        Drained,
+        Standby,
+    }
 
-        /// <summary>The server that the command drains or enables, or null if it concerns the resource.</summary>
-        public string? Server { get; init; }
+    /// <summary>What a command switches on or off.</summary>
+    private readonly record struct Subject(Mark Mark, string? Resource, string? Server = null, NodeId Node = default)
+    {
+        /// <summary>Returns whether the table has the mark, or null if it does not have the resource.</summary>
+        public bool? IsSetIn(FailoverState state)
+        {
+            if (Resource is not { } name) return state.Standby.Contains(Node);
+            if (state.Resources.FirstOrDefault(each => each.Spec.Name == name) is not { IsRemoved: false } resource) return null;
+            if (Server is not null) return resource.Servers.GetIntent(Server).Mode != ServerMode.Enabled;
+            return Mark == Mark.Held ? resource.IsHeld : resource.IsStopped;
+        }
+    }
+
+    private sealed record Command(SimulatedHost Host, int Generation, ulong Number, Subject Subject, bool IsOn, long SubmittedAt)
+    {
+        /// <summary>The resource has been configured since the command. Otherwise it is refused, or has ended with the resource.</summary>
+        public bool IsBinding { get; set; }
 
         public long SettledAt { get; set; } = long.MaxValue;
 
@@ -32,18 +50,21 @@ internal sealed class OperatorCommandChecker(SimulatedCluster world)
 
     public void OnSubmitted(SimulatedHost host, Operation operation, ulong number)
     {
-        (string? name, string? server, bool isStopped) = operation switch
+        (Subject, bool)? change = operation switch
         {
             Operation.ResourceCommand { Action: ResourceAction.Stop or ResourceAction.Start } act =>
-                (act.Name, null, act.Action == ResourceAction.Stop),
-            Operation.ServerCommand { SetsWeight: false } act => (act.Name, act.Intent.Server, act.Intent.Mode != ServerMode.Enabled),
-            _ => default((string?, string?, bool)),
+                (new(Mark.Stopped, act.Name), act.Action == ResourceAction.Stop),
+            Operation.ResourceCommand { Action: ResourceAction.Hold or ResourceAction.Release } act =>
+                (new(Mark.Held, act.Name), act.Action == ResourceAction.Hold),
+            Operation.ServerCommand { SetsWeight: false } act =>
+                (new(Mark.Drained, act.Name, act.Intent.Server), act.Intent.Mode != ServerMode.Enabled),
+            Operation.Standby act => (new(Mark.Standby, null, Node: act.Node), act.IsOn),
+            _ => null,
         };
-        if (name is null) return;
-        _commands.Add(new Command(host, host.DaemonGeneration, number, name, isStopped, world.Now)
+        if (change is not var (subject, isOn)) return;
+        _commands.Add(new Command(host, host.DaemonGeneration, number, subject, isOn, world.Now)
         {
-            IsResourceKnown = host.ReportedResources?.Resources.Any(resource => resource.Spec.Name == name) == true,
-            Server = server,
+            IsBinding = host.ReportedResources is { } state && subject.IsSetIn(state) is not null,
         });
     }
 
@@ -51,7 +72,7 @@ internal sealed class OperatorCommandChecker(SimulatedCluster world)
     {
         if (_commands.Find(command => command.Host == host && command.Generation == host.DaemonGeneration && command.Number == number)
             is { } done)
-            (done.SettledAt, done.Era) = (world.Now, done.IsResourceKnown ? position.Era : 0);
+            (done.SettledAt, done.Era) = (world.Now, position.Era);
     }
 
     /// <summary>Records that a daemon has ended, so the outcome of its pending commands will never be reported.</summary>
@@ -61,27 +82,38 @@ internal sealed class OperatorCommandChecker(SimulatedCluster world)
             command.SettledAt = world.Now + LateOrderingWindow;
     }
 
-    /// <summary>
-    /// Checks at the start of a primary view that the table reflects the commands acknowledged in earlier views, unless a later or
-    /// concurrent command may have overridden them.
-    /// </summary>
+    /// <summary>Notes the resources that a table has removed.</summary>
+    public void OnResourcesChanged(SimulatedHost host, FailoverState state)
+    {
+        if (!state.IsPrimary || state.ConfigurationDigest == host.ReportedResources?.ConfigurationDigest) return;
+        foreach (var command in _commands) command.IsBinding &= command.Subject.IsSetIn(state) is not null;
+    }
+
+    /// <summary>Checks at the start of a primary view that the table reflects the commands acknowledged in earlier views.</summary>
     public void CheckCommandsAreDurable(SimulatedHost host, FailoverState state)
     {
-        foreach (var commands in _commands.GroupBy(static command => (command.Resource, command.Server)))
+        if (world.Exemptions.VoidsCommandDurability) return;
+        foreach (var commands in _commands.GroupBy(static command => command.Subject))
         {
-            var (name, server) = commands.Key;
-            if (state.Resources.FirstOrDefault(each => each.Spec.Name == name) is not { } resource) continue;
-            var isStopped = server is null ? resource.IsStopped : resource.Servers.GetIntent(server).Mode != ServerMode.Enabled;
-            if (commands.Where(command => command.Era > 0 && command.Era < state.Position.Era).MaxBy(command => command.SubmittedAt)
-                is not { } last)
+            if (commands.LastOrDefault(command => command.Era > 0 && command.Era < state.Position.Era) is not { IsBinding: true } last
+                || commands.Key.IsSetIn(state) != !last.IsOn
+                || MayNotKnow(host, state, last)
+                || commands.Any(command => command.IsOn != last.IsOn && MayOverride(command, last)))
                 continue;
-            if (isStopped == last.IsStopped
-                || commands.Any(command => command.IsStopped != last.IsStopped && command.SettledAt > last.SubmittedAt))
-                continue;
+            var (mark, resource, server, node) = commands.Key;
             throw new InvariantViolationException(
                 server is null ? "I43" : "I70",
-                $"node {host.Id} has {server ?? name} {(isStopped ? "stopped" : "enabled")} in era {state.Position.Era:x}, "
-                + $"but node {last.Host.Id} acknowledged the opposite command in era {last.Era:x}");
+                $"on node {host.Id}, {server ?? resource ?? $"node {node}"} is {(last.IsOn ? "not " : "")}{mark} in era "
+                + $"{state.Position.Era:x}, but node {last.Host.Id} acknowledged the opposite command in era {last.Era:x}");
         }
     }
+
+    /// <summary>A view without the acknowledging node may lack a command, but only while it reports that it may have missed some.</summary>
+    private static bool MayNotKnow(SimulatedHost host, FailoverState state, Command command) =>
+        host.Node is { Quorum: var quorum } && !quorum.Members.Any(member => member.IsPresent && member.Node == command.Host.Id)
+        && (state.NodesWithUnknownCommands.Count > 0 || quorum.NodesQuorateAlone.Contains(command.Host.Id));
+
+    /// <summary>The log positions of two nodes that were each quorate alone do not show which of their commands came later.</summary>
+    private bool MayOverride(Command opposite, Command last) =>
+        opposite.SettledAt > last.SubmittedAt || (world.Exemptions.Has(Exemption.TwoNodePartition) && opposite.Host != last.Host);
 }

@@ -200,6 +200,14 @@ internal sealed class RandomLockClient(SimulatedCluster world, SimulatedHost hos
     private void CompleteMigration()
     {
         _migrationDeadline = null;
+
+        // Like the daemon, cancel the requests that were waiting on the former node. This client then gives up its session.
+        var (session, id) = (_sessionNumber, _sessionId);
+        SendToDaemon((node, daemon) =>
+        {
+            if (node.ForgetAskedElsewhere(daemon.LocalTime, session, daemon).Count > 0)
+                RunWhenAwake(() => { if (id == _sessionId) CloseSession(); });
+        });
         if (_grantedMode is null || _isConfirmedByNewDaemon) return;
         CloseSession();
     }

@@ -1,3 +1,5 @@
+using System.Runtime.InteropServices;
+
 namespace Membership.Virtual;
 
 /// <summary>
@@ -7,6 +9,10 @@ namespace Membership.Virtual;
 public sealed class SeededRandom(ulong seed)
 {
     private Xoshiro256 _stream = new(seed);
+
+    /// <summary>Creates the stream of a name. It shares nothing with the stream of another name, or with that of the seed itself.</summary>
+    public static SeededRandom Named(ulong seed, string name) =>
+        new(KeyedHashCipherSuite.ComputeHash(seed, MemoryMarshal.AsBytes(name.AsSpan())));
 
     /// <summary>Creates an independent stream that depends only on this stream's state and the given ID.</summary>
     public SeededRandom Fork(ulong streamId) => new(_stream.DeriveSeed(streamId));

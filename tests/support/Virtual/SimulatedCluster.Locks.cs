@@ -11,6 +11,9 @@ public sealed partial class SimulatedCluster
     /// <summary>The checker for clients that contend for many locks, or null if the run has no such clients.</summary>
     internal LockInvariantChecker? LockChecker { get; private set; }
 
+    /// <summary>The host of the client that has most recently begun to use a lock.</summary>
+    internal SimulatedHost? LastLockHolder { get; private set; }
+
     /// <summary>The sessions that an operator has revoked, by node and number.</summary>
     internal HashSet<(NodeId Node, uint Number)> RevokedLockSessions { get; } = [];
 
@@ -36,11 +39,12 @@ public sealed partial class SimulatedCluster
     }
 
     /// <summary>
-    /// Checks I44: no other client holds the lock in a conflicting mode. Also checks I45, if no disk is lost and only one partition at a
-    /// time is quorate: the fencing token exceeds that of all earlier conflicting holders.
+    /// Checks I44: no other client holds the lock in a conflicting mode. Also checks I45: the fencing token exceeds that of all
+    /// earlier conflicting holders.
     /// </summary>
     internal void CheckLockExclusion(SimulatedHost host, ISimulatedLockClient client, string name, LockMode mode, ulong token)
     {
+        if (Exemptions.Has(Exemption.QuorumForced)) return;
         if (RandomLockClient.IsSemaphore(name))
         {
             var holders = Hosts
@@ -68,10 +72,11 @@ public sealed partial class SimulatedCluster
     /// <summary>Checks I45 (fencing tokens increase) for a client that starts to use a lock with no conflicting holder.</summary>
     internal void CheckFencingToken(SimulatedHost host, ISimulatedLockClient client, string name, LockMode mode, ulong token)
     {
+        LastLockHolder = host;
         if (!LockModes.HasFencingToken(mode)) return;
         foreach (var earlier in Enum.GetValues<LockMode>())
         {
-            if (CommandDurabilityChecker is null || LockModes.AreCompatible(earlier, mode)
+            if (CommandDurabilityChecker is null || Exemptions.VoidsTokenOrder || LockModes.AreCompatible(earlier, mode)
                 || !_lastFencingTokens.TryGetValue((name, earlier), out var last))
                 continue;
             if (token < last.Token || (token == last.Token && last.Program != client))

@@ -80,6 +80,9 @@ public sealed record SimulatedClusterOptions
 
     /// <summary>If true, a restarted daemon repeats the confirmations and clean departures that its predecessor knew of.</summary>
     public bool RecallsConfirmations { get; init; }
+
+    /// <summary>If true, the first node records its decisions and replays them (I59), which takes a fifth of a run's time.</summary>
+    public bool ReplaysDecisions { get; init; } = true;
 }
 
 /// <summary>Falsifies the events recorded in the history, to test that the invariant checker detects violations.</summary>
@@ -152,14 +155,16 @@ public sealed partial class SimulatedCluster
 
     internal bool RecallsConfirmations => _options.RecallsConfirmations;
 
+    internal bool ReplaysDecisions => _options.ReplaysDecisions;
+
     internal IReadOnlyList<ResourceSpec> InitialResources => _options.Resources;
 
     /// <summary>True if the run has resources for the keepers to manage.</summary>
     public bool HasResources => _options.Resources.Count > 0;
 
-    /// <summary>
-    /// Checks that operator commands are durable. Null in runs where a disk may be lost or two partitions may be quorate.
-    /// </summary>
+    public Exemptions Exemptions => field ??= new Exemptions(this);
+
+    /// <summary>Checks that operator commands are durable. Null until that check is enabled.</summary>
     internal OperatorCommandChecker? CommandDurabilityChecker { get; private set; }
 
     /// <summary>Starts checking that every resource table reflects the acknowledged operator commands (I43).</summary>
@@ -200,9 +205,6 @@ public sealed partial class SimulatedCluster
 
     /// <summary>If set, receives one trace line for each event.</summary>
     public Action<string>? TraceSink { get; set; }
-
-    /// <summary>Called when a step of the fault plan begins (true) or ends (false).</summary>
-    public Action<int, bool>? FaultStepBeganOrEnded { get; set; }
 
     /// <summary>Called for each log event that a node reports.</summary>
     public Action<SimulatedHost, NodeLogEvent>? LogEventReported { get; set; }
@@ -251,9 +253,7 @@ public sealed partial class SimulatedCluster
             case ScheduledEventKind.Hint when IsForCurrentDaemonRun(due):
                 Hosts[due.Node].ReceiveLinkHint(Nodes[(int)(due.Argument >> 8)], (CrashHint)(byte)due.Argument);
                 break;
-            case ScheduledEventKind.Step: FaultStepBeganOrEnded?.Invoke(due.Node, true); break;
             case ScheduledEventKind.Call: TakeCallback(due.Argument)(); break;
-            case ScheduledEventKind.StepEnd: FaultStepBeganOrEnded?.Invoke(due.Node, false); break;
             default: break; // the event belongs to a daemon run that has ended
         }
     }

@@ -70,6 +70,8 @@ public sealed partial class SimulatedHost
         ScheduleReconfigure();
     }
 
+    void INodeObserver.ReloadRequested() => _world.ScheduleAt(_world.Now + ReconfigureDelay, () => ReloadConfiguration(ConfigurationFile));
+
     void INodeObserver.RunDistributionTask(DistributionTask task) => Installer?.Enqueue(task);
 
     void INodeObserver.ApplyDone(ApplyResult result) => _world.Managed?.OnDone(this, result);

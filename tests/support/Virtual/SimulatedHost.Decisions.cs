@@ -9,7 +9,7 @@ public sealed partial class SimulatedHost
     internal DecisionLog? Decisions { get; private set; }
 
     /// <summary>Starts a new decision log. Only the first node of each run records one.</summary>
-    internal DecisionLog? StartDecisionLog() => Decisions = NodeIndex == 0 ? new DecisionLog() : null;
+    internal DecisionLog? StartDecisionLog() => Decisions = NodeIndex == 0 && _world.ReplaysDecisions ? new DecisionLog() : null;
 
     /// <summary>Checks I59: replaying the decision log, with real or anonymized names, gives the same decisions.</summary>
     internal void CheckDecisionReplay()

@@ -177,6 +177,7 @@ public sealed partial class SimulatedHost
     void INodeObserver.QuorumChanged(QuorumState state)
     {
         if (!state.IsQuorate) LastTimeWithoutQuorum = _world.Now;
+        _world.Exemptions.OnQuorumState(state);
         _world.History.RecordQuorumState(
             IncarnationIndex, _world.Now, _world.HistoryDistortion?.RecordedQuorumOverride?.Invoke(this, state) ?? state);
         if (_world.TraceSink is not null) _world.WriteTraceLine(this, NodeEventFormatter.Format(state));

@@ -24,6 +24,8 @@ public sealed partial class SimulatedHost
     /// <summary>How long the daemon holds back a keeper's report, in nanoseconds, to wait for the result of the first probe.</summary>
     private const long FirstProbeTimeout = 1_000_000_000;
 
+    private const long UnmanagedStopTime = 100_000_000;
+
     private readonly Queue<KeeperEvent> _keeperEvents = new();   // sent on the present connection, and not yet read
     private int _keeperSession;
     private int _connectedKeeperSession;       // the last session in which the keeper accepted the connection
@@ -46,6 +48,9 @@ public sealed partial class SimulatedHost
     internal VirtualProber Prober { get; }
 
     internal UnmanagedServices Unmanaged { get; }
+
+    /// <summary>Lets a simulated agent take the commands that are meant for it. Returns true for those.</summary>
+    internal Func<KeeperCommand, bool>? KeeperCommandFilter { get; set; }
 
     /// <summary>The resources in this host's configuration file.</summary>
     public IReadOnlyList<ResourceSpec> ResourceFile { get; internal set; }
@@ -447,15 +452,23 @@ public sealed partial class SimulatedHost
 
     void IKeeperLink.Send(KeeperCommand command)
     {
+        if (KeeperCommandFilter?.Invoke(command) == true) return;
         switch (command)
         {
             case KeeperCommand.AddScanTarget target: _scanTargets.Add(new ResourceSpec(target.Name, target.Type, target.Settings)); break;
             case KeeperCommand.Scan scan: RunActivityProbe(scan.Number); break;
             case KeeperCommand.FenceOrder order: RunFenceOrder(order); break;
             case KeeperCommand.OrderCopy order: OrderCopy(order); break;
+            case KeeperCommand.StopUnmanaged stop: StopUnmanagedCopy(stop.Target.Name); break;
             default: SendToSupervisor(command); break;
         }
     }
+
+    private void StopUnmanagedCopy(string name) => Keeper.RunWhenAwake(UnmanagedStopTime, () =>
+    {
+        Unmanaged.Remove(name);
+        DeliverFromKeeper(new KeeperEvent.UnmanagedStopEnded(name, Error: null));
+    });
 
     private void SendToSupervisor(KeeperCommand command)
     {
@@ -497,6 +510,7 @@ public sealed partial class SimulatedHost
 
     void INodeObserver.ResourcesChanged(FailoverState state)
     {
+        _world.CommandDurabilityChecker?.OnResourcesChanged(this, state);
         if (state.IsPrimary && state.Position.Era != _lastSeenEra) _world.CommandDurabilityChecker?.CheckCommandsAreDurable(this, state);
         _lastSeenEra = state.Position.Era;
         ReportedResources = state;

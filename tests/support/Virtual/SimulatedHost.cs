@@ -143,6 +143,7 @@ public sealed partial class SimulatedHost : INodeEffects, INodeObserver, IKeeper
         if (IsRunning) return;
         HasMainsPower = true;
         if (IsPoweredOffByFencing) return;
+        if (!hasDisk || isOlderDisk) _world.Exemptions.OnStateLost();
         if (!hasDisk)
         {
             Disk.ReplaceWithEmptyDisk();
@@ -186,6 +187,7 @@ public sealed partial class SimulatedHost : INodeEffects, INodeObserver, IKeeper
     /// <summary>Cuts the host's power until it is started again. All its processes end, and its peers see no connection close.</summary>
     public void LosePower()
     {
+        if (HasMainsPower && _world.Hosts.All(host => host == this || !host.HasMainsPower)) _world.PowerCutCount++;
         HasMainsPower = false;
         PowerOff();
     }
@@ -506,6 +508,13 @@ public sealed partial class SimulatedHost : INodeEffects, INodeObserver, IKeeper
     {
         _world.WriteTraceLine(this, $"discards {_socketQueue.Count} datagrams");
         ClearSocket();
+    }
+
+    void INodeObserver.ExpulsionReceived(NodeId from, Expulsion expulsion)
+    {
+        var generation = DaemonGeneration;
+        if (expulsion.Target == new ViewMember(Id, IncarnationId.ShortId))
+            _world.ScheduleAt(_world.Now, () => { if (generation == DaemonGeneration) Crash(); });
     }
 
     void INodeObserver.LogEvent(NodeLogEvent nodeEvent) => _world.OnLogEvent(this, nodeEvent);

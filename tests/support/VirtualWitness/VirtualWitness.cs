@@ -63,6 +63,7 @@ public sealed class VirtualWitness
     {
         foreach (var client in _clients) DropSession(client);
         if (!hasDisk) _persistedGrant = null;
+        if (!hasDisk) _world.Exemptions.OnStateLost();
         _arbiter = new WitnessClusterState(Now, _persistedGrant);
     }
 

@@ -23,7 +23,7 @@ public sealed class LeavingTwoNodeModeTests
                 Quorum = new QuorumOptions { Self = new(1), Voters = voters[..2], Mode = QuorumMode.TwoNode },
             },
             1, new KeyedHashCipherSuite());
-        world.History.RequiresSingleQuoratePartition = false;
+        world.Exemptions.EnableAllChecks();
         foreach (var host in world.Hosts.Take(2)) host.Start(hasDisk: true);
         world.RunTo(5 * Second);
         foreach (var host in world.Hosts) host.StartLockClients(3, migrate: false);

@@ -1,147 +1,116 @@
 using System.Globalization;
-using Membership.Links;
+using Membership.Simulation.Coverage;
+using Membership.Simulation.Plans;
+using Membership.Simulation.Runs;
 using Membership.Simulation.Soak;
+using Membership.Simulation.Workloads;
 using Membership.Virtual;
 
 namespace Membership.Simulation;
 
-/// <summary>
-/// The simulator's entry point. Runs campaigns and single seeds, minimizes failing runs, and prints the table of costs by ring size.
-/// </summary>
+/// <summary>The simulator's entry point. Runs campaigns, single seeds and scenarios, and shrinks failures.</summary>
 internal static class CommandLine
 {
-    private static readonly string[] ValueOptions =
+    /// <summary>The option that selects each command, and the others that the command accepts. The first match counts.</summary>
+    private static readonly (string Option, string[] Others)[] Commands =
     [
-        "seeds", "first", "base", "jobs", "minutes", "cpu", "failures", "skip", "nodes", "seed", "keep", "shrink", "soak", "budget",
-        "trace-from",
-    ];
-    private static readonly string[] FlagOptions =
-    [
-        "trace", "table", "speed", "contention", "no-contention", "owners", "no-owners", "fencing", "no-fencing", "services", "no-services",
-        "readiness", "no-readiness", "placement", "copies", "applies", "lock-restarts", "ride-through", "grace", "no-grace", "hiccups",
-        "edits", "faults", "chosen-leases", "mounts", "checkpoints", "sets",
+        ("help", []),
+        ("table", []),
+        ("unreached", []),
+        ("soak", ["seed", "seeds", "base", "jobs", "budget", "trace-from"]),
+        ("scenario", ["trace", "plan", "shrink"]),
+        ("seed", ["workloads", "quorum", "trace", "plan", "shrink"]),
+        ("", ["workloads", "quorum", "seeds", "base", "cpu", "jobs", "failures", "skip"]),
     ];
 
-    private const string Help = """
-        --seeds N [--first S] [--base B] [--jobs J] [--minutes M] [--cpu SECONDS] [--failures F] [--skip 1,2,3] [--nodes K]
-                                                                                 run a campaign with seeds from S on, or derived from B, until time is up or F have failed; --skip omits seeds
-        --seed S [--nodes K] [--keep 1,2,3] [--trace]                            run one seed; --keep runs only these steps of its plan
-        --shrink S [--nodes K]                                                   find the fewest steps that still violate the invariant
-        --contention, --no-contention                                            in all runs or in none (any command above): clients contend for many locks
-        --owners, --no-owners                                                    in all runs or in none: keepers and services are slow, freeze and die; some resources are exclusive
-        --fencing, --no-fencing                                                  in all runs or in none: as --owners, and fence devices and watchdogs power off or reset hosts
-        --services, --no-services                                                in all runs with --owners or in none: starts by hand, holds, clean stops, slow probes, late fence devices
-        --readiness, --no-readiness                                              in all runs with --owners or in none: wrong readiness reports, restarts by an operator
-        --placement                                                              in all runs with --owners: a clone, capacities, unhealthy nodes, a mount that fails
-        --sets                                                                   in all runs with resources: an address set, batched reports
-        --copies                                                                 with --seeds or --seed: a replicated database in every quorum mode; its messages are acknowledged writes
-        --applies                                                                with --seeds or --seed: configuration applies under faults
-        --lock-restarts                                                          with --seeds or --seed: locks kept during restarts
-        --chosen-leases                                                          with --seeds or --seed: as --lock-restarts,
-            and clients with leases of their choice
-        --ride-through                                                           with --seeds or --seed: a healthy quorum must keep its leases through faults of the other nodes
-        --hiccups                                                                with --seeds or --seed: disturbances shorter than the grace must do no harm
-        --edits [--faults]                                                       with --seeds or --seed: commands and file edits; every stop needs a cause
-        --mounts                                                                 with --seeds or --seed: mounts and services changed by hand
-        --checkpoints                                                            with --seeds or --seed: a checkpoint in every quorum mode
-        --grace, --no-grace                                                      in all runs with --owners or in none: keepers suspend resources, and fencing waits for the grace
-        --soak TIME [--seeds N] [--first S] [--base B] [--jobs J] [--budget MILLIONS]
-                                                                                 soak runs of TIME (30m, 6h, 7d) with persistent faults and settings from their whole range;
-                                                                                 node count, link count and speed are reduced until a run fits its event budget
-        --soak TIME --seed S [--budget MILLIONS] [--trace-from TIME]             run one soak seed
-        --table                                                                  print token rotation and view change times for rings of 2 to 64 nodes
+    private static readonly string[] Flags = ["help", "table", "trace", "plan", "shrink"];
+
+    private static IEnumerable<string> AllOptions =>
+        Commands.SelectMany(static command => command.Others.Append(command.Option)).Where(static name => name.Length > 0);
+
+    private static string Help => $"""
+        [--cpu SECONDS] [--seeds N] [--base B] [--jobs J] [--failures F] [--skip S,...]
+                                 run seeds 1 to N, or seeds derived from B, until the processor time is up or F have failed
+        --seed S [--trace] [--plan] [--shrink]
+                                 run one seed; print its events, its plan, or the smallest plan that fails in the same way
+        --scenario FILE [--trace] [--plan] [--shrink]
+                                 run a saved plan
+        --soak TIME [--seeds N] [--base B] [--jobs J] [--budget MILLIONS]
+                                 runs of TIME (30m, 6h, 7d) with persistent faults, each scaled down to its budget of events
+        --soak TIME --seed S [--budget MILLIONS] [--trace-from TIME]
+        --unreached FILE         print the methods that the runs behind a coverage.json have not reached
+        --table                  print token rotation and view change times for rings of 2 to 64 nodes
+
+        Each seed chooses its quorum mode and one to three workloads, unless these options do:
+        --quorum MODE            {string.Join(", ", QuorumModes.All.Select(static mode => mode.Name))}
+        --workloads NAME,...
+        {string.Join('\n', WorkloadCatalog.All.Select(static kind => $"  {kind.Name,-23}{kind.Description}"))}
         """;
 
-    public static int Main(string[] args) => CommandOptions.Run(args, ValueOptions, FlagOptions, Help, Run);
+    public static int Main(string[] args) => CommandOptions.Run(args, [.. AllOptions.Except(Flags)], Flags, Help, Run);
 
     private static int Run(CommandOptions options)
     {
-        if (options.Has("table"))
+        var (command, others) = Commands.First(each => each.Option.Length == 0 || options.Has(each.Option));
+        if (AllOptions.Except([command, .. others]).FirstOrDefault(options.Has) is { } misplaced)
+            throw new UsageException($"--{misplaced} does not apply {(command.Length == 0 ? "to a campaign" : $"with --{command}")}");
+        switch (command)
         {
-            Console.WriteLine(RingCostTable.Measure());
-            return 0;
+            case "help" or "table":
+                Console.WriteLine(command == "help" ? Help : RingCostTable.Measure());
+                return 0;
+            case "unreached": return new CoverageReport(ReadFile(options.GetString("unreached") ?? "")).Print(Console.Out) ? 0 : 1;
+            case "soak": return SoakCommand.Run(options, options.Has("seed") ? [options.GetUInt64("seed", 0)] : ListSeeds(options, 1));
+            case "scenario": return RunOne(options, Plan.Parse(ReadFile(options.GetString("scenario") ?? "")));
+            case "seed": return RunOne(options, CreatePlan(options));
+            default: return RunCampaign(options);
         }
-        if (options.Has("speed"))
-        {
-            Console.WriteLine(SpeedBenchmark.Measure());
-            return 0;
-        }
-        if (options.Has("soak"))
-        {
-            return SoakCommand.Run(
-                options, options.Has("seed") ? [options.GetUInt64("seed", 0)] : GenerateSeeds(options, options.GetUInt64("seeds", 1)));
-        }
-        var runOptions = new SimulationRunOptions(
-            options.GetInt32("nodes", 5, min: 1, NodeTable.NodesMax), ParseToggle(options, "contention"), ParseToggle(options, "owners"),
-            ParseToggle(options, "fencing"), ParseToggle(options, "services"), ParseToggle(options, "readiness"),
-            ParseToggle(options, "placement") == true, options.Has("copies"), options.Has("applies"), options.Has("lock-restarts"),
-            options.Has("ride-through"), ParseToggle(options, "grace"), options.Has("hiccups"),
-            options.Has("edits") ? options.Has("faults") : null, options.Has("chosen-leases"), options.Has("mounts"),
-            options.Has("checkpoints"), options.Has("sets"));
-        if (options.Has("shrink")) return Shrink(options.GetUInt64("shrink", 0), runOptions);
-        return options.Has("seed") ? RunSingleSeed(options, runOptions) : RunCampaign(options, runOptions);
     }
 
-    private static bool? ParseToggle(CommandOptions options, string name) =>
-        options.Has(name) ? true : options.Has($"no-{name}") ? false : null;
+    private static string ReadFile(string path) =>
+        File.Exists(path) ? File.ReadAllText(path) : throw new UsageException($"{path}: no such file");
 
-    private static int RunCampaign(CommandOptions options, SimulationRunOptions runOptions)
+    private static Plan CreatePlan(CommandOptions options)
     {
-        var campaign = new SimulationCampaign(runOptions)
+        var plan = Plan.FromSeed(options.GetUInt64("seed", 0), options.GetString("workloads")?.Split(',') ?? []);
+        var mode = options.GetString("quorum");
+        WorkloadCatalog.Resolve(plan.Workloads, mode);
+        return mode is null ? plan : plan with { Settings = new Dictionary<string, string> { ["quorum"] = mode } };
+    }
+
+    private static IEnumerable<ulong> ListSeeds(CommandOptions options, int defaultCount) =>
+        (options.Has("base")
+            ? Campaign.DeriveSeeds(options.GetUInt64("base", 0))
+            : Enumerable.Range(1, int.MaxValue).Select(static seed => (ulong)seed))
+        .Take(options.GetInt32("seeds", defaultCount, min: 1));
+
+    private static int RunCampaign(CommandOptions options)
+    {
+        var campaign = new Campaign(CreatePlan(options), Console.WriteLine)
         {
-            StopAfterFailures = options.GetInt32("failures", SimulationCampaign.FailuresMax),
-            CpuTimeLimit = options.GetDuration("cpu", TimeSpan.FromSeconds(1)),
+            FailuresMax = options.GetInt32("failures", 100, min: 1),
+            ProcessorTimeLimit = options.GetDuration("cpu", TimeSpan.FromSeconds(1)),
         };
-        var limit = options.GetDuration("minutes", TimeSpan.FromMinutes(1));
-        var count = options.GetUInt64("seeds", limit is null && campaign.CpuTimeLimit is null ? 100 : ulong.MaxValue);
-        var skipped = options.GetUInt64List("skip") ?? [];
-        var seeds = GenerateSeeds(options, count).Where(seed => !skipped.Contains(seed));
-        campaign.Run(seeds, options.GetInt32("jobs", 1, min: 1), limit, Console.WriteLine);
-        Console.WriteLine(campaign.FormatReport());
-        return campaign.FailedRuns.Count > 0
-            || campaign.InconclusiveRunCount > campaign.RunCount * SimulationCampaign.MaxInconclusiveRunShare
-            ? 1
-            : 0;
+        var seeds = ListSeeds(options, options.Has("cpu") ? int.MaxValue : 100).Except(options.GetUInt64List("skip") ?? []);
+        campaign.Run(seeds, options.GetInt32("jobs", 1, min: 1));
+        return campaign.HasPassed ? 0 : 1;
     }
 
-    private static IEnumerable<ulong> GenerateSeeds(CommandOptions options, ulong count)
+    private static int RunOne(CommandOptions options, Plan plan)
     {
-        if (!options.Has("base"))
+        var result = SimulationRun.Execute(plan, options.Has("trace") && !options.Has("shrink") ? Console.WriteLine : null);
+        if (result.Violation is not null && options.Has("shrink"))
         {
-            var first = options.GetUInt64("first", 1);
-            for (var i = 0UL; i < count; i++) yield return first + i;
-            yield break;
+            var smallest = new Shrinker(result, Console.Error.WriteLine).Shrink().Plan;
+            result = SimulationRun.Execute(smallest, options.Has("trace") ? Console.WriteLine : null);
         }
-        var random = new SeededRandom(options.GetUInt64("base", 0));
-        for (var i = 0UL; i < count; i++) yield return random.NextUInt64() >> 16;
-    }
 
-    private static int RunSingleSeed(CommandOptions options, SimulationRunOptions runOptions)
-    {
-        var seed = options.GetUInt64("seed", 0);
-        IReadOnlyList<int>? keep = options.GetUInt64List("keep", int.MaxValue) is { } kept ? [.. kept.Select(index => (int)index)] : null;
-        var result = Simulator.Run(seed, runOptions, keep, options.Has("trace") ? Console.WriteLine : null);
-        foreach (var violation in result.Violations) Console.WriteLine(violation);
+        if (options.Has("plan") || (result.Violation is not null && options.Has("shrink"))) Console.WriteLine(result.Plan);
+        if (result.Violation is { } violation) Console.WriteLine($"# {violation}".ReplaceLineEndings("\n# "));
         Console.WriteLine(string.Create(
             CultureInfo.InvariantCulture,
-            $"seed {seed}: {result.Outcome}, trace {result.TraceHash:x16}, {result.Simulated.TotalSeconds:F1} s simulated in "
-            + $"{result.ProcessingTime.TotalMilliseconds:F0} ms, " +
-            $"{result.Events} events, {result.Views} views, {result.Sends} messages, {result.Deliveries} deliveries, "
-            + $"converged in {result.Convergence.TotalSeconds:F2} s"));
-        return result.Outcome == RunOutcome.Failed ? 1 : 0;
-    }
-
-    private static int Shrink(ulong seed, SimulationRunOptions runOptions)
-    {
-        if (FailingRunMinimizer.Shrink(seed, runOptions, Console.WriteLine) is not { } kept)
-        {
-            Console.WriteLine($"seed {seed} does not fail");
-            return 0;
-        }
-        var plan = SimulationPlan.Generate(RandomizedRunSettings.Generate(seed, runOptions), seed);
-        foreach (var index in kept) Console.WriteLine($"{index,6}  {plan[index]}");
-        Console.WriteLine(Simulator.Run(seed, runOptions, kept).Violations[0]);
-        Console.WriteLine($"replay: {SimulationCampaign.ReplayCommand(seed, runOptions)} --keep {string.Join(',', kept)}");
-        return 1;
+            $"# {(result.Violation is not null ? "failed" : result.IsVoid ? "void" : "passed")}: trace {result.TraceHash:x16}, "
+            + $"{result.Simulated.TotalSeconds:F1} s simulated, {result.Views} views"));
+        return result.Violation is null ? 0 : 1;
     }
 }

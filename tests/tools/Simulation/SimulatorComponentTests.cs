@@ -73,11 +73,10 @@ public class SimulatorComponentTests
 
     [Theory]
     [InlineData("--seed", "x")]
-    [InlineData("--nodes", "0")]
-    [InlineData("--nodes", "65")]
-    [InlineData("--minutes", "soon")]
+    [InlineData("--workloads", "owners")]
+    [InlineData("--cpu", "soon")]
     [InlineData("--skip", "1,two")]
-    [InlineData("--keep", "1,-2", "--seed", "1")]
+    [InlineData("--cpu", "1", "--seed", "1")]
     [InlineData("--seeds")]
     [InlineData("--no-such-option")]
     public void Invalid_argument_exits_with_the_usage_error_code(params string[] arguments) =>
@@ -134,18 +133,5 @@ public class SimulatorComponentTests
             Assert.False(cipher.TryOpen(nonce, header, sealedBytes, opened));
             sealedBytes[bit / 8] ^= (byte)(1 << (bit % 8));
         }
-    }
-
-    [Fact]
-    public void Same_seed_generates_the_same_plan_and_another_seed_does_not()
-    {
-        var swarm = RandomizedRunSettings.Generate(77, new SimulationRunOptions());
-
-        Assert.Equal(
-            SimulationPlan.Generate(swarm, 77),
-            SimulationPlan.Generate(RandomizedRunSettings.Generate(77, new SimulationRunOptions()), 77));
-        Assert.NotEqual(
-            SimulationPlan.Generate(swarm, 77),
-            SimulationPlan.Generate(RandomizedRunSettings.Generate(78, new SimulationRunOptions()), 78));
     }
 }

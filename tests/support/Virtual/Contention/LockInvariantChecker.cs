@@ -101,7 +101,7 @@ internal sealed class LockInvariantChecker(SimulatedCluster world)
         if (worker.SessionIds.Any(RevokedSessions.Contains)) return;
         if (IsFaultFree) throw new InvariantViolationException("I49", $"{worker} lost its locks although no fault is active: {reason}");
         if (worker.IsLeaseValid && !isMigrating && connection.Daemon == worker.Host && !connection.IsBroken
-            && world.CommandDurabilityChecker is not null
+            && !world.Exemptions.Has(Exemption.TwoNodePartition)
             && Math.Max(connection.Daemon.LastTimeWithoutQuorum, _lastRollbackAt) < connection.OpenedAt)
             throw new InvariantViolationException(
                 "I49", $"{worker} lost its locks although its lease was valid and its node never lost quorum: {reason}");

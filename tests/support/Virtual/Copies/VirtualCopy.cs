@@ -165,7 +165,8 @@ internal sealed class VirtualCopy(ReplicatedDatabase database, SimulatedCluster 
 
     private void ApplyWaitSet(CopyOrder.WaitFor wait)
     {
-        database.CheckHasAllWrites(this, "opens");
+        // A primary that is open already may get a late order after its successor has opened. What it acknowledges is checked then.
+        if (_writtenWaitSet is null) database.CheckHasAllWrites(this, "opens");
         var isWider = _effectiveWaitSet is { } before && wait.Copies.Except(before.Copies).Any();
         (_writtenWaitSet, _memory.WaitSet, _memory.Unproved) = (wait, wait, [.. _memory.Unproved.Intersect(wait.Copies)]);
         _waitSetEffectiveAt = world.Now + (isWider ? database.DrawDelay() : 0);

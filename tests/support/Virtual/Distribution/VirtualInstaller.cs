@@ -84,6 +84,8 @@ internal sealed class VirtualInstaller(SimulatedCluster world, SimulatedHost hos
     {
         var secret = step.Envelopes.FirstOrDefault(each => each.Node == host.Id)?.Content ?? [];
         if (step.Phase == KeyPhase.Survey) Complete(node, new(Keys: KeyInventory.Of([.. host.Keys, .. host.KeyFile], [])));
+        else if (step.Phase == KeyPhase.Offer)
+            Complete(node, host.Keys.Any(key => key.Id == step.KeyId) ? default : new("it lacks the key"));
         else if ((step.Phase == KeyPhase.Add && secret is []) || KeyRingChange.Apply(host.Keys, step, secret, [1]) is not { } keys)
             Complete(node, new("it lacks the new key"));
         else

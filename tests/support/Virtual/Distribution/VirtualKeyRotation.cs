@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using Membership.Distribution;
 using Membership.Links;
+using Membership.Node;
 
 namespace Membership.Virtual;
 
@@ -16,15 +17,12 @@ internal sealed class VirtualKeyRotation(SimulatedCluster world)
 
     public bool IsInProgress => _ids.Values.Any(static each => each is var (host, generation) && host.DaemonGeneration == generation);
 
-    public void Begin(SimulatedHost host) => host.DeliverToNode(host.DaemonGeneration, node =>
-    {
-        var secret = SHA256.HashData(BitConverter.GetBytes(_ids.Count));
-        var id = Convert.ToHexStringLower(secret);
-        _ids.Add(id, (host, host.DaemonGeneration));
-        LastResult = null;
-        world.WriteTraceLine(host, $"begins key rotation {id[..8]}");
-        node.RotateKey(host.LocalTime, id, _ => secret, host);
-    });
+    public void Begin(SimulatedHost host) =>
+        Request(host, "key rotation", (node, id, secret) => node.RotateKey(host.LocalTime, id, _ => secret, host));
+
+    /// <summary>Asks whether all members accept the host's active key.</summary>
+    public void Offer(SimulatedHost host) =>
+        Request(host, "key offer", (node, id, _) => node.OfferKey(host.LocalTime, id, host.Keys.Single(static key => key.Active).Id, host));
 
     /// <summary>Returns false if the result is not that of a rotation.</summary>
     public bool TryFinish(SimulatedHost host, ApplyResult result)
@@ -48,6 +46,17 @@ internal sealed class VirtualKeyRotation(SimulatedCluster world)
                 throw new InvariantViolationException("I85", $"node {receiver} does not accept key {active.Id} of node {sender}");
         }
     }
+
+    private void Request(SimulatedHost host, string what, Action<MembershipNode, string, byte[]> begin) =>
+        host.DeliverToNode(host.DaemonGeneration, node =>
+        {
+            var secret = SHA256.HashData(BitConverter.GetBytes(_ids.Count));
+            var id = Convert.ToHexStringLower(secret);
+            _ids.Add(id, (host, host.DaemonGeneration));
+            LastResult = null;
+            world.WriteTraceLine(host, $"begins {what} {id[..8]}");
+            begin(node, id, secret);
+        });
 
     private static bool Decrypts(ClusterKey key, ClusterKey active) =>
         key.Id == active.Id && !key.IsRetired && key.Secret.AsSpan().SequenceEqual(active.Secret);

@@ -17,7 +17,9 @@ internal sealed partial class VirtualKeeper
     private const long MaxHangDuration = 60_000_000_000;
 
     private readonly List<VirtualResource> _resources = [];
+    private readonly Dictionary<ulong, VirtualService> _endedServices = [];
     private readonly Dictionary<string, ProgramDefect> _defects = [];
+    private readonly Dictionary<string, (Health Result, long Until)> _checkFailures = [];
     private readonly Dictionary<string, int> _startCommandCounts = [];
     private readonly Dictionary<string, long> _foreignMasterEnds = [];
 
@@ -96,6 +98,24 @@ internal sealed partial class VirtualKeeper
 
     public ProgramDefect? FindDefect(string name) => _defects.GetValueOrDefault(name);
 
+    /// <summary>Makes the health checks of a resource return a result for some nanoseconds, although its process runs.</summary>
+    public void FailChecks(string name, Health result, long duration)
+    {
+        _checkFailures[name] = (result, world.Now + duration);
+        RunWhenAwake(0, () => FindActive(name)?.EndWait());
+    }
+
+    public Health? FindCheckFailure(string name) =>
+        _checkFailures.TryGetValue(name, out var failure) && world.Now < failure.Until ? failure.Result : null;
+
+    /// <summary>Ends the processes whose stop has hung without the keeper noticing, and returns their names and start numbers.</summary>
+    public List<(string Name, ulong Number)> RemoveHungProcesses()
+    {
+        var hung = _resources.FindAll(static each => each is { Service.IsHung: true, HasProcess: true });
+        foreach (var resource in hung) Processes.Remove(resource.Service.Number);
+        return hung.ConvertAll(static each => (each.Name, each.Service.Number));
+    }
+
     /// <summary>Removes all defects and ends the processes that could not be stopped.</summary>
     public void RepairPrograms()
     {
@@ -128,7 +148,11 @@ internal sealed partial class VirtualKeeper
     /// <summary>Lets a process exit, even if the keeper freezes or dies meanwhile.</summary>
     public void EndProcessAfter(long delay, VirtualService service) => world.ScheduleAt(world.Now + delay, () => EndProcess(service));
 
-    public void Forget(VirtualResource resource) => _resources.Remove(resource);
+    public void Forget(VirtualResource resource)
+    {
+        _resources.Remove(resource);
+        if (world.Now < SaveFailsUntil) _endedServices[resource.Service.Number] = resource.Service;
+    }
 
     private void EndProcess(VirtualService service) => _resources.Find(each => each.Service == service)?.EndProcess();
 

@@ -35,6 +35,9 @@ internal sealed partial class VirtualKeeper(SimulatedCluster world, SimulatedHos
     /// <summary>Changes with each new keeper process.</summary>
     public int Generation => _generation;
 
+    /// <summary>Writes of the state file fail until this time.</summary>
+    public long SaveFailsUntil { get; set; }
+
     /// <summary>True while the keeper is frozen or not running.</summary>
     public bool IsUnavailable => world.Now < _unavailableUntil;
 
@@ -194,8 +197,8 @@ internal sealed partial class VirtualKeeper(SimulatedCluster world, SimulatedHos
 
     void ISupervisorEffects.Save() => Perform(() =>
     {
-        _stateFile = Core.GetState();
-        Core.OnSaved(Now, failure: null);
+        if (world.Now >= SaveFailsUntil) _stateFile = Core.GetState();
+        Core.OnSaved(Now, world.Now < SaveFailsUntil ? "no space left on device" : null);
     });
 
     void ISupervisorEffects.Send(KeeperEvent keeperEvent) => Perform(() =>
@@ -221,7 +224,12 @@ internal sealed partial class VirtualKeeper(SimulatedCluster world, SimulatedHos
         var services = _resources.ToDictionary(static each => each.Service.Number, static each => each.Service);
         _resources.Clear();
         foreach (var (_, record) in _stateFile.Runs)
-            _resources.Add(new VirtualResource(world, host, _core.Restore(record), services[record.StartNumber]));
+        {
+            // A file that could not be written still lists runs that have ended.
+            var service = services.GetValueOrDefault(record.StartNumber) ?? _endedServices[record.StartNumber];
+            _resources.Add(new VirtualResource(world, host, _core.Restore(record), service));
+        }
+
         _core.Adopt(Now, _resources.ConvertAll(static each => (each.Run, (IRunEffects)each)));
     }
 

@@ -74,10 +74,16 @@ internal sealed class VirtualResource(SimulatedCluster world, SimulatedHost host
         ScheduleDefect();
     }
 
-    public void BeginWaitForCheck(TimeSpan? limit) => _action = SlowAction.Wait;
+    public void BeginWaitForCheck(TimeSpan? limit)
+    {
+        _action = SlowAction.Wait;
+        if (Keeper.FindCheckFailure(Name) is not null) Later(HealthCheckDelay, EndWait);
+    }
 
     public void BeginCheck() => Report(new RunEvent.Checked(
-        HasProcess ? HealthCheckResult.Healthy : new HealthCheckResult(Health.Exited, "it is not running") { IsStopped = true }));
+        !HasProcess ? new HealthCheckResult(Health.Exited, "it is not running") { IsStopped = true }
+        : Keeper.FindCheckFailure(Name) is { } failure ? new HealthCheckResult(failure, "its check fails")
+        : HealthCheckResult.Healthy));
 
     public void BeginStop(StopCause cause, KeeperCommand.SetHold? release)
     {

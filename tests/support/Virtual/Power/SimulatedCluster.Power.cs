@@ -19,6 +19,9 @@ public sealed partial class SimulatedCluster
             Hosts.Sum(static host => host.TimesFenced), Hosts.Sum(static host => host.WatchdogResetCount),
             Hosts.Sum(static host => host.Keeper.HungStopCount));
 
+    /// <summary>How often all hosts have been without mains power together.</summary>
+    public int PowerCutCount { get; internal set; }
+
     /// <summary>The maximum time in nanoseconds from power-on until a host's daemon starts.</summary>
     public long MaxBootTime => FencingOptions?.MaxBootTime ?? 0;
 
@@ -53,10 +56,7 @@ public sealed partial class SimulatedCluster
     /// <summary>Returns true if an operator has requested fencing of this node during this run.</summary>
     public bool WasFencingRequested(NodeId node) => _nodesWithFencingRequest.Contains(node);
 
-    /// <summary>
-    /// Enables the check of I57. Set it if only one partition at a time can be quorate, so that placement always knows which node is about
-    /// to be fenced.
-    /// </summary>
+    /// <summary>Enables the check of I57, which holds while only one partition at a time is quorate.</summary>
     public bool ChecksStartsBeforeFencing { get; set; }
 
     /// <summary>Enables the check of I60. Set it while nothing but documented maintenance happens to the cluster.</summary>

@@ -87,8 +87,7 @@ internal sealed class CopyFaults(SimulatedCluster world, ReplicatedDatabase data
     public void LoseStateDirectory(SimulatedHost host)
     {
         // The cluster itself promises mutual exclusion only while enough nodes keep their state.
-        world.MayForceQuorum = true;
-        world.History.ChecksExclusiveIntervals = false;
+        world.Exemptions.Begin(Exemption.QuorumForced);
         host.LosePower();
         if (host.IsPoweredOffByFencing) host.PowerOnManually();
         host.Start(hasDisk: false);
@@ -154,7 +153,7 @@ internal sealed class CopyFaults(SimulatedCluster world, ReplicatedDatabase data
     private void ForceQuorum(SimulatedHost host)
     {
         if (host.Node is not { Quorum: { IsQuorate: false, Votes: > 0 } quorum }) return;
-        (world.MayForceQuorum, world.History.ChecksExclusiveIntervals) = (true, false);
+        world.Exemptions.Begin(Exemption.QuorumForced);
         host.ChangeQuorum(quorum.Conditions.HasFlag(QuorumConditions.WaitingForAll)
             ? new QuorumChange.CancelWaitForAll()
             : new QuorumChange.SetExpectedVotes(quorum.Votes));

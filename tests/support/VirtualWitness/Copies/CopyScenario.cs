@@ -22,16 +22,17 @@ public sealed class CopyScenario(SimulatedCluster world, Func<int, int> choose, 
 
     private static readonly long[] Pauses = [0, 3 * Millisecond, 30 * Millisecond, 400 * Millisecond, 2 * Second, 5 * Second, 12 * Second];
 
-    private VirtualWitness? _witness;
-
     /// <summary>Data or state has been destroyed, or an operator has forced something. The recovery may then need an operator.</summary>
     private bool _isBeyondRepair;
 
     public ReplicatedDatabase Database { get; } =
-        new(world, world.InitialResources.Count(static spec => spec.CopyOf is not null), (ulong)choose(1 << 16));
+        new(world, world.InitialResources.Count(static spec => spec.CopyOf == ReplicatedDatabase.Name), (ulong)choose(1 << 16));
 
     /// <summary>Whether the faults include lost data, lost state directories, forced quorum and <c>--lose-writes</c>.</summary>
     public bool IsDestructive { get; init; }
+
+    /// <summary>The cluster's witness, or null. <see cref="Boot"/> creates it.</summary>
+    public VirtualWitness? Witness { get; set; }
 
     private IReadOnlyList<SimulatedHost> Hosts => world.Hosts;
 
@@ -65,8 +66,14 @@ public sealed class CopyScenario(SimulatedCluster world, Func<int, int> choose, 
     {
         var quorum = Hosts[0].ConfigurationFile;
         world.History.RequiresSingleQuoratePartition = world.History.RequiresPrimaryViewOverlap = false;
-        if (quorum.Witness != WitnessAlgorithm.None) _witness = new VirtualWitness(world, quorum.Witness, quorum.WitnessVotes);
+        if (quorum.Witness != WitnessAlgorithm.None) Witness = new VirtualWitness(world, quorum.Witness, quorum.WitnessVotes);
         foreach (var host in Hosts) act(() => host.Start(hasDisk: true));
+        PromoteFirst();
+    }
+
+    /// <summary>Promotes a copy in a cluster that has just started, and waits until all copies are in sync.</summary>
+    public void PromoteFirst()
+    {
         Expect("the copies do not start", () => GetSet(Hosts[0]) is { } set && set.Copies.All(static copy => copy.Report is not null));
         act(() =>
             Hosts[0].SubmitOperatorCommand(new Operation.Promote(ReplicatedDatabase.Name, ChooseCopy().Host.Id, MayLoseWrites: false)));
@@ -76,7 +83,7 @@ public sealed class CopyScenario(SimulatedCluster world, Func<int, int> choose, 
     /// <summary>Injects a fault or a repair, and lets time pass: a pause, or until some keeper has taken its next few steps.</summary>
     public void Disturb()
     {
-        var faults = new CopyFaults(world, Database, _witness, choose);
+        var faults = new CopyFaults(world, Database, Witness, choose);
         act(IsDestructive && choose(6) == 0 ? Destroy(faults) : faults.Choose());
         if (choose(2) == 0)
         {
@@ -95,7 +102,7 @@ public sealed class CopyScenario(SimulatedCluster world, Func<int, int> choose, 
     {
         var races = new RecordRaces(world, Database, choose, advance, act);
         _isBeyondRepair = IsDestructive && choose(2) == 0;
-        if (_isBeyondRepair) races.ForgetWritesWithoutSecondaries(new CopyFaults(world, Database, _witness, choose));
+        if (_isBeyondRepair) races.ForgetWritesWithoutSecondaries(new CopyFaults(world, Database, Witness, choose));
         else races.RunOne();
     }
 
@@ -109,7 +116,7 @@ public sealed class CopyScenario(SimulatedCluster world, Func<int, int> choose, 
 
         bool CannotGoOn(SimulatedHost host) =>
             host.Node is not { } node || (node.View?.Members.Count < Hosts.Count && host.LastTimeWithoutQuorum > 0 && !node.Quorum.IsQuorate
-                && _witness is null)
+                && Witness is null)
             || GetSet(host) is { Replication.MinInSync: 2, Copies.Count: 2, OpenPrimary: not null, AreWritesBlocked: true };
     }
 
@@ -161,7 +168,7 @@ public sealed class CopyScenario(SimulatedCluster world, Func<int, int> choose, 
     /// <summary>Ends all faults, and checks that all copies get in sync and that writes are acknowledged.</summary>
     public void Recover()
     {
-        act(new CopyFaults(world, Database, _witness, choose).RepairAll);
+        act(new CopyFaults(world, Database, Witness, choose).RepairAll);
         var nextRepair = world.Now;
         Expect("the database does not recover after the faults have ended", () =>
         {
@@ -174,6 +181,12 @@ public sealed class CopyScenario(SimulatedCluster world, Func<int, int> choose, 
         var before = Database.AcknowledgedCount;
         Expect("no write is acknowledged", () => Database.AcknowledgedCount > before || !IsHealthy());
     }
+
+    /// <summary>Returns true if all nodes are in one view, and all copies are in sync with an open primary.</summary>
+    public bool IsHealthy() =>
+        AreAllTogether() && Database.Copies.Count(static copy => copy.IsPrimary) == 1
+        && Hosts.All(host => GetSet(host) is { OpenPrimary: not null, IsCurrent: true, Record.Voters.Count: 1 } set
+            && set.Copies.All(copy => copy.Report is not null && set.GetSyncState(copy) == SyncState.InSync));
 
     private Action Destroy(CopyFaults faults)
     {
@@ -196,11 +209,6 @@ public sealed class CopyScenario(SimulatedCluster world, Func<int, int> choose, 
     private bool AreAllTogether() =>
         Hosts.All(
             host => host is { IsLeaving: false, Node.Resources.IsPrimary: true } && host.LastRegularView?.Members.Count == Hosts.Count);
-
-    private bool IsHealthy() =>
-        AreAllTogether() && Database.Copies.Count(static copy => copy.IsPrimary) == 1
-        && Hosts.All(host => GetSet(host) is { OpenPrimary: not null, IsCurrent: true, Record.Voters.Count: 1 } set
-            && set.Copies.All(copy => copy.Report is not null && set.GetSyncState(copy) == SyncState.InSync));
 
     private static CopySet? GetSet(SimulatedHost host) => GetStatus(host)?.CopySet;
 

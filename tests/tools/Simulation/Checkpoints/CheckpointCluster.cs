@@ -14,7 +14,7 @@ internal sealed class CheckpointCluster
     public CheckpointCluster(SimulatedClusterOptions options, ulong seed = 1)
     {
         World = new SimulatedCluster(options, seed, new KeyedHashCipherSuite());
-        World.History.RequiresSingleQuoratePartition = World.History.RequiresPrimaryViewOverlap = false;
+        World.Exemptions.EnableAllChecks();
         if (options.Quorum is { Witness: not WitnessAlgorithm.None } quorum)
             Witness = new VirtualWitness(World, quorum.Witness, quorum.WitnessVotes);
     }
@@ -46,28 +46,25 @@ internal sealed class CheckpointCluster
         if (World.History.Violations is [var first, ..]) throw new InvariantViolationException(first.Id, first.Description);
     }
 
-    public CheckpointResult Ask(SimulatedHost host, CheckpointRequest request)
+    public static CheckpointResult Ask(SimulatedCluster world, SimulatedHost host, CheckpointRequest request)
     {
         CheckpointResult? result = null;
         host.RequestCheckpoint(request, done => result = done);
-        if (result is null) Advance(4 * Second, () => result is not null);
+        if (result is null) world.RunTo(world.Now + (4 * Second), () => result is not null);
         return result ?? throw new InvariantViolationException("I103", $"node {host.Id} does not answer a checkpoint request");
     }
 
-    public void ForceQuorum(SimulatedHost host)
+    public static void ForceQuorum(SimulatedCluster world, SimulatedHost host)
     {
         if (host.Node is not { Quorum: { IsQuorate: false, Votes: > 0 } quorum }) return;
-        AllowSplitQuorum();
+        world.Exemptions.Begin(Exemption.QuorumForced);
         host.ChangeQuorum(new QuorumChange.CancelWaitForAll());
         host.ChangeQuorum(new QuorumChange.SetExpectedVotes(quorum.Votes + quorum.WitnessVotes));
     }
 
-    public void ReplaceDisk(SimulatedHost host)
+    public static void ReplaceDisk(SimulatedHost host)
     {
-        AllowSplitQuorum();
         host.LosePower();
         host.Start(hasDisk: false);
     }
-
-    private void AllowSplitQuorum() => (World.MayForceQuorum, World.History.ChecksExclusiveIntervals) = (true, false);
 }

@@ -1,6 +1,6 @@
 using Membership.Checkpoints;
 using Membership.Quorum;
-using Membership.Tests;
+using Membership.Simulation.Runs;
 using Membership.Virtual;
 using Xunit;
 
@@ -11,30 +11,14 @@ public sealed class CheckpointTests
 {
     private const long Second = CheckpointCluster.Second;
 
-    private static readonly QuorumOptions Three = CopySimulator.Majority(3);
-    private static readonly QuorumOptions Pair = CopySimulator.Majority(2) with { Mode = QuorumMode.TwoNode, WaitForAll = true };
+    private static readonly QuorumOptions Three = QuorumModes.Majority(3);
+    private static readonly QuorumOptions Pair = QuorumModes.Majority(2) with { Mode = QuorumMode.TwoNode, WaitForAll = true };
     private static readonly QuorumOptions Witnessed =
-        CopySimulator.Majority(2) with { Witness = WitnessAlgorithm.FiftyFiftySplit, WitnessVotes = 1 };
+        QuorumModes.Majority(2) with { Witness = WitnessAlgorithm.FiftyFiftySplit, WitnessVotes = 1 };
 
     private CheckpointCluster _cluster = null!;   // set by Start
 
     private IReadOnlyList<SimulatedHost> Hosts => _cluster.Hosts;
-
-    [Fact]
-    public void Random_seeds_violate_no_invariant()
-    {
-        var baseSeed = (ulong)TestSeedSource.Next() << 10;
-        var runs = Enumerable.Range(0, SeedCount.Choose(brief: 12, deep: 100))
-            .Select(number => CheckpointSimulator.Run(baseSeed + (ulong)number, trace: null));
-
-        Assert.Empty(runs.Where(static run => run.Outcome == RunOutcome.Failed).Select(static run => $"{run.Seed}: {run.Violations[0]}"));
-    }
-
-    [Theory]
-    [InlineData(22230097174558)]    // the nodes are left with fewer votes than the witness, which then restarts
-    [InlineData(24209325871562)]    // the same, and the nodes have their votes back
-    [InlineData(201473425502039)]   // an operator takes the last vote from the nodes while the witness's grant holds the quorum
-    public void Writes_resume_after_a_rare_history(ulong seed) => Assert.Empty(CheckpointSimulator.Run(seed, trace: null).Violations);
 
     [Fact]
     public void Reading_creates_nothing_and_the_first_write_needs_all_nodes()
@@ -128,7 +112,7 @@ public sealed class CheckpointTests
         Hosts[1].LosePower();
         Then(Hosts[2].LosePower);
         Assert.Equal(CheckpointWaitReason.Quorum, AcceptLoss(0).Wait?.Reason);
-        Then(() => _cluster.ForceQuorum(Hosts[0]));
+        Then(() => CheckpointCluster.ForceQuorum(_cluster.World, Hosts[0]));
         Assert.Equal(CheckpointWaitReason.ReadQuorum, Get(0).Wait?.Reason);
 
         Assert.True(AcceptLoss(0).IsLossAccepted);
@@ -141,10 +125,11 @@ public sealed class CheckpointTests
         _cluster = new CheckpointCluster(new SimulatedClusterOptions { NodeCount = 3, MessageBytesMax = 1024, QueueBytesMax = 64 * 1024 });
         Then(_cluster.StartAll);
         var outcomes = Enumerable.Range(0, 63).Select(number =>
-            _cluster.Ask(Hosts[0], new CheckpointRequest(CheckpointAction.Put, $"{number}") { Value = new byte[2048] }).Outcome).ToList();
+            CheckpointCluster.Ask(_cluster.World, Hosts[0],
+                new CheckpointRequest(CheckpointAction.Put, $"{number}") { Value = new byte[2048] }).Outcome).ToList();
         Assert.Equal([.. Enumerable.Repeat(CheckpointOutcome.Done, 62), CheckpointOutcome.Full], outcomes);
 
-        foreach (var host in Hosts) Then(() => _cluster.ReplaceDisk(host));
+        foreach (var host in Hosts) Then(() => CheckpointCluster.ReplaceDisk(host));
         Assert.All(Hosts, static host => Assert.Equal(62, host.CheckpointsOnDisk?.Table.Entries.Count));
     }
 
@@ -158,7 +143,7 @@ public sealed class CheckpointTests
         Then(Hosts[2].LosePower);
         AssertWaits(Get(0), CheckpointWaitReason.Disks, 1);
 
-        Then(() => Reload(CopySimulator.Majority(2)));
+        Then(() => Reload(QuorumModes.Majority(2)));
         Assert.True(Hosts[1].Node?.Quorum is { IsQuorate: true, Members.Count: 2 });
         _cluster.Advance(100 * Second);
         Assert.Equal(2, Read(0));
@@ -167,10 +152,10 @@ public sealed class CheckpointTests
     [Fact]
     public void The_table_follows_the_cluster_from_one_node_to_another()
     {
-        _cluster = new CheckpointCluster(new SimulatedClusterOptions { NodeCount = 2, Quorum = CopySimulator.Majority(1) });
+        _cluster = new CheckpointCluster(new SimulatedClusterOptions { NodeCount = 2, Quorum = QuorumModes.Majority(1) });
         Then(() => Hosts[0].Start(hasDisk: true));
         Write(0, 1);
-        var both = CopySimulator.Majority(2);
+        var both = QuorumModes.Majority(2);
         Reload(both);
         Hosts[1].CheckpointFileHangsUntil = _cluster.World.Now + (70 * Second);
         Then(_cluster.StartAll);
@@ -194,7 +179,7 @@ public sealed class CheckpointTests
         Then(() => CheckpointCluster.ConfirmDown(Hosts[0]));
         var file = Hosts[0].ConfigurationFile;
         Then(() => Hosts[0].ReloadConfiguration(
-            CopySimulator.Majority(1) with { LeaseDuration = file.LeaseDuration, LinkDownTimeout = file.LinkDownTimeout }));
+            QuorumModes.Majority(1) with { LeaseDuration = file.LeaseDuration, LinkDownTimeout = file.LinkDownTimeout }));
         Assert.Equal(1UL, Hosts[0].Node?.Quorum.Expected);
         Write(0, 2);
 
@@ -218,8 +203,8 @@ public sealed class CheckpointTests
         Assert.Equal(100, results.Count(static result => result.Outcome == CheckpointOutcome.Done));
         Assert.True(CountFlushes() - before <= 3);
         var first = new CheckpointRequest(CheckpointAction.Put, "1");
-        Assert.Equal(CheckpointOutcome.Done, _cluster.Ask(Hosts[1], first with { WriteId = 7 }).Outcome);
-        Assert.Equal(CheckpointOutcome.Conflict, _cluster.Ask(Hosts[1], first with { WriteId = 8 }).Outcome);
+        Assert.Equal(CheckpointOutcome.Done, CheckpointCluster.Ask(_cluster.World, Hosts[1], first with { WriteId = 7 }).Outcome);
+        Assert.Equal(CheckpointOutcome.Conflict, CheckpointCluster.Ask(_cluster.World, Hosts[1], first with { WriteId = 8 }).Outcome);
 
         long? CountFlushes() => Hosts[0].Node?.Checkpoints.GetStatus(Hosts[0].LocalTime)?.WriteCount;
     }
@@ -302,11 +287,14 @@ public sealed class CheckpointTests
         foreach (var host in Hosts) host.ReloadConfiguration(host.ConfigurationFile with { Voters = file.Voters });
     }
 
-    private CheckpointResult Get(int host) => _cluster.Ask(Hosts[host], new CheckpointRequest(CheckpointAction.Get, "a"));
+    private CheckpointResult Get(int host) =>
+        CheckpointCluster.Ask(_cluster.World, Hosts[host], new CheckpointRequest(CheckpointAction.Get, "a"));
 
-    private CheckpointResult AcceptLoss(int host) => _cluster.Ask(Hosts[host], new CheckpointRequest(CheckpointAction.AcceptLoss, ""));
+    private CheckpointResult AcceptLoss(int host) =>
+        CheckpointCluster.Ask(_cluster.World, Hosts[host], new CheckpointRequest(CheckpointAction.AcceptLoss, ""));
 
-    private CheckpointResult Put(int host, byte value) => _cluster.Ask(Hosts[host], new CheckpointRequest(CheckpointAction.Put, "a")
+    private CheckpointResult Put(int host, byte value) =>
+        CheckpointCluster.Ask(_cluster.World, Hosts[host], new CheckpointRequest(CheckpointAction.Put, "a")
     {
         Value = [value],
         ExpectedVersion = Get(host).Entries.SingleOrDefault()?.Version ?? 0,

@@ -4,6 +4,7 @@ using Membership.Links;
 using Membership.Quorum;
 using Membership.Virtual;
 using Membership.Virtual.Witness;
+using static Membership.Simulation.Runs.QuorumModes;
 
 namespace Membership.Simulation.Maintenance;
 
@@ -44,8 +45,7 @@ internal sealed class MaintainedCluster
         };
         options = configure?.Invoke(options) ?? options;
         _world = new SimulatedCluster(options, (ulong)setup + 1, new KeyedHashCipherSuite()) { IsFaultFree = true, TraceSink = trace };
-        _world.History.RequiresSingleQuoratePartition = setup == QuorumSetup.Majority;
-        _world.History.RequiresPrimaryViewOverlap = quorum.Witness == WitnessAlgorithm.None;
+        _world.Exemptions.EnableAllChecks();
         if (quorum.Witness != WitnessAlgorithm.None) Witness = new VirtualWitness(_world, quorum.Witness, quorum.WitnessVotes);
     }
 
@@ -143,22 +143,19 @@ internal sealed class MaintainedCluster
 
     private static QuorumOptions CreateQuorumOptions(QuorumSetup setup) => setup switch
     {
-        QuorumSetup.Majority => CreateMajority(3),
-        QuorumSetup.TwoNode => CreateMajority(2) with { Mode = QuorumMode.TwoNode, WaitForAll = true },
+        QuorumSetup.Majority => Majority(3),
+        QuorumSetup.TwoNode => Majority(2) with { Mode = QuorumMode.TwoNode, WaitForAll = true },
         QuorumSetup.TwoNodeWithStartWait =>
-            CreateMajority(2) with { Mode = QuorumMode.TwoNode, WaitForAll = true, WaitForAllTimeout = TimeSpan.FromSeconds(5) },
-        QuorumSetup.LastManStanding => CreateMajority(3) with { Mode = QuorumMode.LastManStanding },
-        QuorumSetup.TieBreaker => CreateMajority(4) with { TieBreaker = TieBreakerKind.Lowest },
-        QuorumSetup.Downscale => CreateMajority(3) with { AllowDownscale = true },
+            Majority(2) with { Mode = QuorumMode.TwoNode, WaitForAll = true, WaitForAllTimeout = TimeSpan.FromSeconds(5) },
+        QuorumSetup.LastManStanding => Majority(3) with { Mode = QuorumMode.LastManStanding },
+        QuorumSetup.TieBreaker => Majority(4) with { TieBreaker = TieBreakerKind.Lowest },
+        QuorumSetup.Downscale => Majority(3) with { AllowDownscale = true },
         QuorumSetup.FiftyFiftyWitness =>
-            CreateMajority(2) with { Witness = WitnessAlgorithm.FiftyFiftySplit, WitnessVotes = 1, WitnessName = "witness" },
+            Majority(2) with { Witness = WitnessAlgorithm.FiftyFiftySplit, WitnessVotes = 1, WitnessName = "witness" },
         QuorumSetup.LastManStandingWitness =>
-            CreateMajority(3) with { Witness = WitnessAlgorithm.LastManStanding, WitnessVotes = 2, WitnessName = "witness" },
+            Majority(3) with { Witness = WitnessAlgorithm.LastManStanding, WitnessVotes = 2, WitnessName = "witness" },
         _ => throw new ArgumentOutOfRangeException(nameof(setup)),
     };
-
-    private static QuorumOptions CreateMajority(int nodes) =>
-        new() { Self = new NodeId(1), Voters = [.. Enumerable.Range(1, nodes).Select(static id => new Voter(new NodeId((ushort)id), 1))] };
 
     public static VirtualFencingOptions CreateFencingOptions(int nodes) => new()
     {

@@ -2,6 +2,7 @@ using System.Globalization;
 using Membership.Failover;
 using Membership.Invariants;
 using Membership.Quorum;
+using Membership.Simulation.Runs;
 using Membership.Totem;
 using Membership.Virtual;
 using Membership.Virtual.Witness;
@@ -49,16 +50,11 @@ internal sealed class SoakRun
     public SoakRun(SoakSettings settings, Action<string> progress)
     {
         (_settings, _progress, _random) = (settings, progress, new SeededRandom(settings.Seed).Fork(41));
-        _world = new SimulatedCluster(settings.World, settings.Seed, new KeyedHashCipherSuite())
-        {
-            ChecksStartsBeforeFencing = settings.HasSingleQuoratePartition,
-        };
+        _world = new SimulatedCluster(settings.World, settings.Seed, new KeyedHashCipherSuite());
+        _world.Exemptions.EnableAllChecks();
         _world.Network.Options = settings.Network;
         var quorum = settings.Quorum;
         var witness = quorum.Witness == WitnessAlgorithm.None ? null : new VirtualWitness(_world, quorum.Witness, quorum.WitnessVotes);
-        (_world.History.RequiresSingleQuoratePartition, _world.History.RequiresPrimaryViewOverlap) =
-            (settings.HasSingleQuoratePartition, witness is null);
-        if (settings.HasSingleQuoratePartition) _world.EnableOperatorCommandCheck();
         _faults = new SoakFaultInjector(_world, settings, witness, _random.Fork(1));
         _retryMonitor = new RetryBackoffMonitor(_world, settings);
         _availability = new AvailabilityMonitor(_world, settings);
@@ -87,7 +83,7 @@ internal sealed class SoakRun
         }
         catch (Exception thrown)
         {
-            violations.Add(Simulator.ToViolation(thrown));
+            violations.Add(RunResult.ToViolation(thrown));
         }
 
         violations.AddRange(_world.History.Violations);

@@ -38,10 +38,6 @@ internal sealed record SoakSettings(
     /// <summary>The quorum options. They are never null, because a soak run always generates them.</summary>
     public QuorumOptions Quorum => World.Quorum!;
 
-    /// <summary>Whether these quorum options guarantee that at most one partition is quorate at any instant.</summary>
-    public bool HasSingleQuoratePartition =>
-        Quorum is { Mode: QuorumMode.Majority, AllowDownscale: false, TieBreaker: TieBreakerKind.None, Witness: WitnessAlgorithm.None };
-
     /// <summary>A generous upper bound for one view change, in nanoseconds.</summary>
     public long ViewChangeTimeMax => (long)((3 * (World.TokenTimeout + World.ConsensusTimeout)) + TimeSpan.FromSeconds(5)).TotalNanoseconds;
 
