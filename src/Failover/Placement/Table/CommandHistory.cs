@@ -31,11 +31,11 @@ internal sealed class CommandHistory
 
     public CommandHistory Copy() => Create(Commands, UnknownFrom);
 
-    /// <summary>A node stays listed also after it has been fenced or confirmed down, because it may return with its disk.</summary>
+    /// <summary>A node stays listed after it is fenced, confirmed down or removed, because it may return with its disk.</summary>
     public void BeginView(NodeEvidence nodes)
     {
         UnknownFrom.UnionWith(nodes.PossiblyActive);
-        UnknownFrom.IntersectWith(nodes.AllNodes.Where(node => !nodes.IsMember(node)));
+        UnknownFrom.RemoveWhere(nodes.IsMember);
     }
 
     /// <summary>Records an operation that the table has applied, if it is a lasting command.</summary>

@@ -115,8 +115,8 @@ internal sealed class ResourceTable(TableState state, Dictionary<ulong, IReadOnl
         state.EndingQuorum.Clear();
         state.EndingQuorum.UnionWith(from member in members where member.Report.EndsQuorum select member.Node);
         (state.ConnectivityReports, state.HasPendingConnectivity) = (0, false);
-        state.TableHolders = [.. Nodes.AllNodes.Union(Quorum?.NodesQuorateAlone ?? [])];
         if (protocolVersion >= ProtocolFeatures.MergedCommands) state.History.BeginView(Nodes);
+        state.TableHolders = [.. Nodes.AllNodes.Union(Quorum?.NodesQuorateAlone ?? []).Union(state.History.UnknownFrom)];
         foreach (var command in state.History.Merge(otherCommands)) new OperationDispatcher(state).ApplyMerged(command);
         ActivateAgreedConfiguration();
         reconciliation.ApplyReports();

@@ -71,7 +71,7 @@ internal sealed class TableState(InstanceCatalog catalog, FencingState fencing) 
 
     public CommandHistory History { get; init; } = new();
 
-    /// <summary>The nodes that may have a table of their own: all configured ones, and removed ones that can be quorate alone.</summary>
+    /// <summary>The nodes that may have a table of their own: all configured ones, and removed ones that may have served alone.</summary>
     public NodeId[] TableHolders { get; set; } = [];
 
     public SortedDictionary<NodeId, MemberStatus> Members { get; private init; } = [];
