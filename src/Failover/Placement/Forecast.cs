@@ -59,6 +59,8 @@ public sealed class Forecast
     /// <param name="quorum">The quorum state of the view without them, which must be quorate.</param>
     public IReadOnlyList<LostService> Without(IReadOnlyCollection<NodeId> nodes, QuorumState quorum)
     {
+        // During a view change, the table may not know the other members yet.
+        if (_table.Members.All(nodes.Contains)) return [];
         var (table, simulation) = Simulate(quorum);
         var served = table.State.Catalog.Entries.Where(entry => IsServed(entry) && AcceptsWrites(_table, entry))
             .Select(static entry => entry.Name)
