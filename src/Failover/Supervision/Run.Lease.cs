@@ -66,7 +66,7 @@ public sealed partial class Run
         (_suspension, _isSuspensionUnreported) = (expiry, true);
         Log(IsStopRequested ? "the lease expired during its stop"
             : policy.GraceMs is { } grace ? $"the lease expired; {state}, and it is stopped unless its grant is confirmed within {grace} ms"
-            : $"the lease expired; {state} because of a run");
+            : $"the lease expired; {state} because of a hold");
         VerifyFreeze();
         return true;
     }

@@ -50,6 +50,19 @@ public sealed class HoldCommandTests
         Assert.Equal(["data", "db", "ip"], _changed);
     }
 
+    [Theory]
+    [InlineData("node-standby:n2", "mail")]
+    [InlineData("commands-unknown:n2", "data mail db ip")]
+    public async Task Release_of_all_also_overrides_holds_that_only_an_absent_node_knows(string note, string released)
+    {
+        _table.Resources[3].Held = true;
+        _daemon.Status!.Problems.Add(new Problem { Id = note, Level = ProblemLevel.Note });
+
+        var run = await Run("resource release --all --wait 0");
+
+        Assert.Equal((0, released), (run.ExitCode, string.Join(' ', _changed)));
+    }
+
     [Fact]
     public async Task Release_fails_if_a_member_does_not_come_up()
     {

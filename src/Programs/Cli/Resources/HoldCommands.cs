@@ -60,16 +60,24 @@ internal static class HoldCommands
             }
 
             // Mounts go first, so that each is checked again before a service can start on it.
-            var names = selection.List(parse, table).Where(static each => each.Held).Select(static each => each.Name).ToList();
+            var selected = selection.List(parse, table).ToList();
+            var held = selected.Where(static each => each.Held).Select(static each => each.Name).ToList();
+            var names = held.Count < selected.Count && MayHaveUnknownHolds(await context.ReadStatusAsync(daemon, cancellationToken))
+                ? selected.ConvertAll(static each => each.Name)
+                : held;
             foreach (var name in names) await ReleaseAsync(name);
             var released = await ResourceTableReader.ReadAsync(context, daemon, cancellationToken);
-            WriteSummary(context, await waiter.WaitUntilPlacedAsync(released, names, cancellationToken), names, "released", "still");
+            WriteSummary(context, await waiter.WaitUntilPlacedAsync(released, held, cancellationToken), names, "released", "still");
             return ExitCode.Ok;
 
             Task<ActOnResourceResponse> ReleaseAsync(string resource) => context.WithinTimeoutAsync(
                 $"releasing {resource}", token => daemon.Resources.ReleaseAsync(resource, token), cancellationToken);
         });
     }
+
+    /// <summary>An absent node may have acknowledged holds, which only a later release overrides when that node returns.</summary>
+    private static bool MayHaveUnknownHolds(GetStatusResponse status) =>
+        status.Problems.Any(static problem => problem.Id.StartsWith("commands-unknown:", StringComparison.Ordinal));
 
     /// <summary>Writes a line such as <c>released data, db; still on hold: web</c>, or the whole table as JSON.</summary>
     private static void WriteSummary(CommandContext context, ResourceTable table, List<string> names, string verb, string adverb)

@@ -1,5 +1,6 @@
 using Membership.Failover;
 using Membership.KeeperContract;
+using Membership.Links;
 using Membership.V1;
 
 namespace Membership.Daemon.Problems;
@@ -25,22 +26,24 @@ internal static class KeeperProblems
             };
         if (facts.Resources?.State is { IsPrimary: true, Resources.Count: > 0 } state)
         {
+            bool IsConfigured(NodeId node) => facts.Configuration.FindNode(node) is not null;
+
             foreach (var node in state.WithoutKeeper.Select(facts.NameOf))
                 yield return new Problem(
                     ProblemKind.KeeperMissing, node,
                     $"The keeper on {node} is not responding. No service can start on or move to that node.",
                     $"Start membership-keeper on {node}.")
                 { SuggestedCommand = RestartCommand, NodeToRunCommandOn = node };
-            foreach (var node in state.Standby.Where(node => facts.Configuration.FindNode(node) is not null).Select(facts.NameOf))
+            foreach (var node in state.Standby.Where(IsConfigured).Select(facts.NameOf))
                 yield return new Problem(
                     ProblemKind.Standby, node, $"{node} was put in standby by an operator, so no service starts there.",
                     "Bring the node online to let it run services again.")
                 { SuggestedCommand = $"mbr node online {node}" };
-            foreach (var node in state.NodesWithUnknownCommands.Select(facts.NameOf))
+            foreach (var node in state.NodesWithUnknownCommands.Where(IsConfigured).Select(facts.NameOf))
                 yield return new Problem(
                     ProblemKind.CommandsUnknown, node,
                     $"{node} may have served with the witness while this partition was away. Any stop, hold or standby that it "
-                    + "acknowledged then is unknown here, and takes effect when it returns.",
+                    + "acknowledged then is unknown here, and takes effect when it returns, unless you give a later command here.",
                     $"Bring {node} back. Until then, repeat the commands that must apply here; a later command prevails.");
             foreach (var (node, attributes) in state.Attributes)
             {

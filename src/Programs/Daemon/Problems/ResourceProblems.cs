@@ -46,7 +46,12 @@ internal static class ResourceProblems
                 ProblemKind.ResourceOnHold, name, $"{name} was put on hold by an operator. The cluster neither moves nor restarts it.",
                 "Release the hold to let the cluster manage it again.")
             { SuggestedCommand = $"mbr resource release {name}" };
-        if (resource is { IsStopped: true, State: not (ResourceState.Stopping or ResourceState.Unknown) })
+        if (resource is { IsStopped: true, IsHeld: true, State: ResourceState.Running, Owner: { } node })
+            yield return new Problem(
+                ProblemKind.ResourceStopped, name, $"{name} was stopped by an operator, but runs on {facts.NameOf(node)} during its hold.",
+                "Release the hold to let the cluster stop it.")
+            { SuggestedCommand = $"mbr resource release {name}" };
+        else if (resource is { IsStopped: true, State: not (ResourceState.Stopping or ResourceState.Unknown) })
             yield return new Problem(
                 ProblemKind.ResourceStopped, name, $"{name} was stopped by an operator.",
                 "Start it again when it is needed.")

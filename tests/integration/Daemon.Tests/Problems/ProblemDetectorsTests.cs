@@ -306,11 +306,22 @@ public sealed class ProblemDetectorsTests
     [Fact]
     public void Absent_node_that_may_have_acknowledged_commands_is_a_note()
     {
-        var table = ProblemFactsBuilder.CreateFailoverState() with { NodesWithUnknownCommands = [ProblemFactsBuilder.NodeIdAt(1)] };
+        var table = ProblemFactsBuilder.CreateFailoverState(ProblemFactsBuilder.CreateResourceStatus(ResourceState.Running)) with
+        { NodesWithUnknownCommands = [ProblemFactsBuilder.NodeIdAt(1), ProblemFactsBuilder.NodeIdAt(7)] };
 
         var problem = Assert.Single(new ProblemFactsBuilder(3) { Resources = table }.DetectProblems());
 
         Assert.Equal(("commands-unknown:n2", ProblemLevel.Note), (problem.Id, problem.Level));
+    }
+
+    [Fact]
+    public void Stopped_resource_that_runs_during_a_hold_is_not_reported_as_just_stopped()
+    {
+        var web = ProblemFactsBuilder.CreateResourceStatus(ResourceState.Running) with { IsStopped = true, IsHeld = true };
+
+        var problems = new ProblemFactsBuilder(3) { Resources = ProblemFactsBuilder.CreateFailoverState(web) }.DetectProblems();
+
+        Assert.Equal("mbr resource release web", problems.Single(static problem => problem.Id == "resource-stopped:web").SuggestedCommand);
     }
 
     [Fact]
