@@ -179,7 +179,8 @@ public sealed class ChosenLeaseClient : ISimulatedLockClient
         // Reserved locks are listed under the node of their last session and the number of their first.
         var mayBeRevoked = _sessions.Any(session => _world.RevokedLockSessions.Contains(session)
             || _world.RevokedLockSessions.Contains((session.Node, _lease?.Number ?? 0)));
-        if (HasChosenLease && HoldsAnyLock && !mayBeRevoked && _world.CommandDurabilityChecker is not null)
+        if (HasChosenLease && HoldsAnyLock && !mayBeRevoked && _world.CommandDurabilityChecker is not null
+            && !_world.Exemptions.Has(Exemption.StateLost) && !_world.Exemptions.Has(Exemption.QuorumForced))
             throw new InvariantViolationException("I88", $"node {_daemon.Id} {what} of a client on node {Host.Id} with a valid lease");
         LoseLocks();
     }

@@ -17,7 +17,7 @@ public enum Exemption
     /// <summary>Under a protocol version before 7, a quorum may have missed commands: I43.</summary>
     EarlierProtocol,
 
-    /// <summary>A node or the witness has lost its state directory: I43 and I45, and I31 if the votes have changed.</summary>
+    /// <summary>A node or the witness has lost its state directory: I43, I45 and I88, and I31 if the votes have changed.</summary>
     StateLost,
 
     /// <summary>An operator has forced a quorum, or the only record of the voters is lost: all that rests on quorum.</summary>

@@ -85,7 +85,8 @@ internal sealed class ResourceTableHarness : DiscardedEffects
         var local = report.ToArray();
         local[0] = (byte)KeeperState.Answering;
         Table.OnQuorumState(new QuorumState(null, true, 2, 2, 3, "", [], 1, false, false, default));
-        Table.BeginView(_position, [new TableMember(One, 1, local), new TableMember(Two, 2, local)], earlierLeasesExpired: true);
+        var member = new TableMember(One, 1, local) { ProtocolVersion = report.ProtocolVersion };
+        Table.BeginView(_position, [member, member with { Node = Two, Incarnation = 2 }], earlierLeasesExpired: true);
         Settle();
     }
 

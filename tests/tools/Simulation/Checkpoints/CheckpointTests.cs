@@ -293,8 +293,7 @@ public sealed class CheckpointTests
     private CheckpointResult AcceptLoss(int host) =>
         CheckpointCluster.Ask(_cluster.World, Hosts[host], new CheckpointRequest(CheckpointAction.AcceptLoss, ""));
 
-    private CheckpointResult Put(int host, byte value) =>
-        CheckpointCluster.Ask(_cluster.World, Hosts[host], new CheckpointRequest(CheckpointAction.Put, "a")
+    private CheckpointResult Put(int host, byte value) => CheckpointCluster.Ask(_cluster.World, Hosts[host], new(CheckpointAction.Put, "a")
     {
         Value = [value],
         ExpectedVersion = Get(host).Entries.SingleOrDefault()?.Version ?? 0,

@@ -20,7 +20,7 @@ public sealed class EarlierFormatTests
         {
             IInlineReplicatedTable table = new FailoverNode(Self, []);
             Assert.True(TryRead(table, sample.Bytes, sample.Version, isDurable: true));
-            Assert.Equal(sample.Converted, Serialize(table.Write));
+            Assert.Equal(sample.Converted, Serialize(table.Write, ProtocolVersions.V6));
         });
     }
 
@@ -67,9 +67,9 @@ public sealed class EarlierFormatTests
         return reader.IsComplete;
     }
 
-    private static byte[] Serialize(Action<StateWriter> write)
+    private static byte[] Serialize(Action<StateWriter> write, uint version = ProtocolVersions.Newest)
     {
-        var writer = new StateWriter { ProtocolVersion = ProtocolVersions.Newest };
+        var writer = new StateWriter { ProtocolVersion = version };
         write(writer);
         return writer.ToArray();
     }

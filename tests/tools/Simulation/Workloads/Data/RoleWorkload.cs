@@ -95,8 +95,8 @@ internal sealed class RoleWorkload(SimulationRun run) : Workload(run)
             host.Keeper.CompleteStart(Name, roleStart);
             if (copyStart == 0 || host.AnsweredKeeperSession is not { } session) continue;
             var report = new CopyReport(Name, copyStart, roleStart == 0 ? CopyState.Idle : CopyState.Primary) { Score = agent.Score };
-            var status = new CopyStatus(
-                report, agent.LastOrder.Start == copyStart ? agent.LastOrder.Number : 0, IsBusy: false) { RoleStart = roleStart };
+            var status = new CopyStatus(report, agent.LastOrder.Start == copyStart ? agent.LastOrder.Number : 0, IsBusy: false)
+            { RoleStart = roleStart };
             if (agent.LastSent != (status, session)) host.DeliverCopyStatus(session, status);
             agent.LastSent = (status, session);
         }

@@ -43,9 +43,9 @@ internal sealed class AvailabilityCheck(SimulationRun run, HashSet<string> names
     private long WitnessGrantTime => run.Witness is null ? 0 : 10 * Second;
 
     /// <summary>The time for which other nodes leave a keeper's resources in place while its daemon restarts gracefully.</summary>
-    private long RestartGraceDuration => 
-        run.Schedule.Executed.Select(static step => step.Verb switch { "restart" => 36, "announced-restart" => 12, _ => 0 }).Append(0)
-            .Max() * Second;
+    private long RestartGraceDuration => Second * run.Schedule.Executed
+        .Select(static step => step.Verb switch { "restart" or "restart-and-cut" => 36, "announced-restart" => 12, _ => 0 })
+        .Append(0).Max();
 
     /// <summary>The grace, and the longest time that the others allow for it.</summary>
     private long GraceDuration => (long)(1.2 * 1.1
