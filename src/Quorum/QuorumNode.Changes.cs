@@ -20,6 +20,7 @@ public sealed partial class QuorumNode
     private readonly SortedSet<NodeId> _nodesLeftCleanly = [];
     private readonly SortedSet<NodeId> _downscaleProposedNodes = [];
     private ChangeRound? _changeRound;
+    private ChangeRound? _interruptedRound;   // by a loss of quorum in this view
     private ulong _witnessVotingNumber;   // highest configuration number that the witness has persisted, as reported in this view
 
     /// <summary>
@@ -222,8 +223,25 @@ public sealed partial class QuorumNode
     private void DiscardRoundAndProposals()
     {
         AbortChangeRound();
+        _interruptedRound = null;
         _proposals.Clear();
         _downscaleProposedNodes.Clear();
+    }
+
+    private void InterruptChangeRound()
+    {
+        _interruptedRound = _changeRound;
+        AbortChangeRound();
+    }
+
+    /// <summary>Repeats the round of a pending change. A proposer in the same view still awaits its result.</summary>
+    private void ResumePendingChange(IQuorumEffects effects)
+    {
+        var origin = _interruptedRound is { } round && round.Voting.Desired == Desired && Record.Pending[^1].IsSame(round.Voting)
+            ? round.Origin
+            : null;
+        _interruptedRound = null;
+        StartChangeRound(UnfinishedChange, origin, effects);
     }
 
     private void AbortChangeRound()
@@ -240,7 +258,7 @@ public sealed partial class QuorumNode
     {
         while (_changeRound is null)
         {
-            if (_isPrimary && Record.Pending.Count > 0) StartChangeRound(UnfinishedChange, null, effects);
+            if (_isPrimary && Record.Pending.Count > 0) ResumePendingChange(effects);
             else if (_isPrimary && FindAutomaticChange(Record.Voting) is { } next) StartChangeRound(next, null, effects);
             else if (_isPrimary && FindChangeFromFiles() is { } read) StartChangeRound(read, null, effects);
             else if (_isPrimary && FindProtocolUpgrade() is { } newer)

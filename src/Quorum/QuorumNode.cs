@@ -252,7 +252,7 @@ public sealed partial class QuorumNode
         }
 
         // A change started with the witness's votes must not commit without them; it stays pending.
-        if (_isPrimary && !decision.IsQuorate) AbortChangeRound();
+        if (_isPrimary && !decision.IsQuorate) InterruptChangeRound();
         _isPrimary = decision.IsQuorate;
         _dependsOnWitness = _isPrimary && _grantHolders.Count > 0 && !IsQuorateWithoutWitness(Record);
         UpdateLease(now, _view!, _isPrimary); // decided only within a view
