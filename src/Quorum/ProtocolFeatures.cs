@@ -94,4 +94,7 @@ public static class ProtocolFeatures
 
     /// <summary>When two histories merge, the later operator command for each resource, server and node prevails.</summary>
     public const uint MergedCommands = ProtocolVersions.V7;
+
+    /// <summary>A file is not activated if an operator has set the votes of all its nodes to zero.</summary>
+    public const uint LastVoteInFiles = ProtocolVersions.V7;
 }

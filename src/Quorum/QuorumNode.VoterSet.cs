@@ -195,6 +195,10 @@ public sealed partial class QuorumNode : ILocalFileStatus
     {
         if (FindAgreedVoterSet() is not { } file || file == ActiveVoterSet) return null;
         var next = CreateVotingFromFile(file);
+
+        // The witness's present grant would keep this view quorate, but it gives no further one to nodes without votes.
+        if (next.ProtocolVersion >= ProtocolFeatures.LastVoteInFiles && file.Options.Voters.All(each => next.GetEffectiveVotes(each) == 0))
+            return null;
         return EvaluateQuorum(Record with { Voting = next }).IsQuorate ? next : null;
     }
 
