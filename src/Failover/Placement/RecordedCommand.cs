@@ -8,8 +8,8 @@ internal sealed record RecordedCommand(LogPosition Position, Operation Command)
 {
     private const int BytesMin = (2 * sizeof(ulong)) + 1;
 
-    /// <summary>What the command sets. A later command with the same subject replaces it. Null if the operation does not last.</summary>
-    /// <remarks>A move does not last: it ends at a failover, and a view that has missed the move has failed over.</remarks>
+    /// <summary>The key of the setting that the command changes, or null if it is not merged. The latest command per key wins.</summary>
+    /// <remarks>A move is not merged: it ends at a failover, and a view that has missed the move has failed over.</remarks>
     public string? Subject => Command switch
     {
         Operation.ResourceCommand { Action: ResourceAction.Start or ResourceAction.Stop } command => $"run {command.Name}",

@@ -24,7 +24,7 @@ internal sealed class OperatorCommandChecker(SimulatedCluster world)
         Standby,
     }
 
-    /// <summary>What a command switches on or off.</summary>
+    /// <summary>The flag of a resource, server or node that a command sets or clears.</summary>
     private readonly record struct Subject(Mark Mark, string? Resource, string? Server = null, NodeId Node = default)
     {
         /// <summary>Returns whether the table has the mark, or null if it does not have the resource.</summary>

@@ -3,14 +3,14 @@ using Membership.Virtual;
 
 namespace Membership.Simulation.Plans;
 
-/// <summary>Named choices: the settings of a run, or the arguments of one step. Each is drawn from the stream of its name.</summary>
+/// <summary>The settings of a run, or the arguments of one step. Each has its own random stream, seeded from its name.</summary>
 /// <remarks>
 /// A choice that differs from its <c>plain</c> value is recorded. A replay takes the recorded value, or else the plain one, so any
 /// subset of a plan's lines is a valid plan.
 /// </remarks>
 /// <param name="scope">Distinguishes these names from those of other steps.</param>
 /// <param name="given">The values that are fixed.</param>
-/// <param name="isReplay">If true, only a choice without a plain value is drawn.</param>
+/// <param name="isReplay">If true, a missing value takes its default (<c>plain</c>), and is random only if it has none.</param>
 internal class Choices(ulong seed, string scope, IReadOnlyDictionary<string, string> given, bool isReplay)
 {
     private readonly HashSet<string> _streams = [];

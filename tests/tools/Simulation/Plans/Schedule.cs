@@ -18,7 +18,7 @@ internal sealed class Schedule(SimulatedCluster world, Plan plan, Choices settin
 
     public bool AreFaultsActive => world.Now < FaultsEndAt;
 
-    /// <summary>The times of the drawn actions that a fault should strike shortly after.</summary>
+    /// <summary>The times of the operator actions. Some faults are injected shortly after one of them.</summary>
     public IReadOnlyList<double> ActionTimes => _actionTimes;
 
     public IReadOnlyList<PlanStep> Executed => [.. _executed.Select(static step => step.Executed)];

@@ -7,7 +7,7 @@ using Membership.Virtual;
 
 namespace Membership.Simulation.Workloads;
 
-/// <summary>What clients and operators do in a run, with the checks that belong to it. The phases follow in the order below.</summary>
+/// <summary>The client and operator actions of a run, and their checks. The run calls the methods in the order below.</summary>
 internal abstract class Workload(SimulationRun run)
 {
     protected const long Second = SimulationRun.Second;
