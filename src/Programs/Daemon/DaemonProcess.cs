@@ -260,14 +260,13 @@ internal sealed class DaemonProcess
         }
 
         // This ends all lock grants on this node, so it follows the resources, which may need locks in order to stop.
-        if (mayRestart && _lockEventRouter.Clients.Count > 0 && await ShutdownHandover.MayRestartAsync())
+        if (mayRestart && _lockEventRouter.Clients.Count > 0 && await HandoverDriver.MayRestartAsync())
             await new LockRestartHandover(_self.Name, node.Host, _lockEventRouter, _logger).HandOverAsync();
 
         // Messages are accepted until now, because a resource may need its process groups in order to stop, as dlm does for an unmount.
         await leaving.CancelAsync();
         // With resources, the departure is the last step of their handover.
-        if (signal is not null && !built.Keeper.HasBegunHandover)
-            await ShutdownHandover.DepartWithoutResourcesAsync(_self.Name, node.Host, mayRestart, _logger);
+        if (signal is not null && !built.Keeper.HasBegunHandover) await built.Keeper.Handover.DepartWithoutResourcesAsync(mayRestart);
 
         var exit = await LeaveRingAsync(node.Host, signal);
         using var limit = new CancellationTokenSource(ServerStopTimeout);

@@ -227,6 +227,9 @@ public sealed partial class SimulatedCluster
     /// <summary>Called for each view that a node installs.</summary>
     public Action<SimulatedHost, View>? ViewInstalled { get; set; }
 
+    /// <summary>Called before a host creates a new daemon.</summary>
+    public Action<SimulatedHost>? DaemonStarting { get; set; }
+
     /// <summary>Called with the stamp of each request for a promise that a node makes to the witness.</summary>
     public Action<SimulatedHost, Instant>? WitnessPromiseRequested { get; set; }
 

@@ -39,8 +39,9 @@ public sealed partial class SimulatedHost
     private readonly Dictionary<NodeId, long> _absentSince = [];
     private Dictionary<Absence, long> _awaitedSince = [];   // as the daemon reports it to operators
     private ulong _lastSeenEra;
-    private OrderlyStop? _orderlyStop;
+    private SimulatedHandover? _handover;
     private IReadOnlyList<Absence> _storedConfirmations = [];   // survive a daemon restart, but not a reboot
+    private bool _storesConfirmations;
     private IReadOnlyList<Absence> _recalledConfirmations = [];   // stored by the previous daemon run, and not yet repeated
 
     internal VirtualKeeper Keeper { get; }
@@ -137,22 +138,16 @@ public sealed partial class SimulatedHost
     }
 
     /// <summary>Stops the daemon for good: it releases its resources, announces its departure and leaves.</summary>
-    public void StopCleanly()
-    {
-        if (IsLeaving || _restartGraceUntil != 0 || _isRestartGraceActive || GetAwakeNode() is not { } node) return;
-        _world.WriteTraceLine(this, "is asked to stop cleanly");
-        _orderlyStop = new OrderlyStop(_world, this);
-        _orderlyStop.Begin(node);
-        AfterInput();
-    }
+    public void StopCleanly() => BeginHandover(ShutdownKind.ForGood);
 
     /// <summary>Ends the daemon as a restart under systemd does, also if the members do not acknowledge it.</summary>
-    public void StopForRestart()
+    public void StopForRestart() => BeginHandover(ShutdownKind.Restart);
+
+    private void BeginHandover(ShutdownKind kind)
     {
-        if (IsLeaving || _restartGraceUntil != 0 || _isRestartGraceActive || GetAwakeNode() is null) return;
-        _world.WriteTraceLine(this, "is asked to restart");
-        _orderlyStop = new OrderlyStop(_world, this);
-        _orderlyStop.BeginRestart();
+        if (IsLeaving || _restartGraceUntil != 0 || _isRestartGraceActive || GetAwakeNode() is not { } node) return;
+        _world.WriteTraceLine(this, kind == ShutdownKind.Restart ? "is asked to restart" : "is asked to stop cleanly");
+        _handover = new SimulatedHandover(_world, this, node, kind);
         AfterInput();
     }
 
@@ -194,7 +189,7 @@ public sealed partial class SimulatedHost
     /// </summary>
     public void LeaveForRestart(long time)
     {
-        if (_orderlyStop is not null || GetAwakeNode() is not { } node) return;
+        if (_handover is not null || GetAwakeNode() is not { } node) return;
         _restartGraceUntil = ToGlobalTime(LocalTime + TimeSpan.FromMicroseconds(time / 1000));
         var (generation, isAnnounced) = (DaemonGeneration, node.KeepResources(LocalTime, TimeSpan.FromMicroseconds(time / 1000), this));
         AfterInput();
@@ -216,6 +211,7 @@ public sealed partial class SimulatedHost
     private void LeaveIfRestartConfirmed(MembershipNode node)
     {
         if (_restartGraceUntil == 0 || _isRestartGraceActive || !node.IsRestartAcknowledged) return;
+        if (ConfigurationFile.WitnessVotes > 0) DiscardConfirmations();
         WriteFinalLease(_restartGraceUntil);
         FinishLeaveForRestart(DaemonGeneration);
     }
@@ -227,6 +223,8 @@ public sealed partial class SimulatedHost
         Keeper.ExtendLeaseForRestart(until);
         _world.WriteTraceLine(this, "resources keep running without a daemon");
     }
+
+    internal void DiscardConfirmations() => (_storedConfirmations, _storesConfirmations) = ([], false);
 
     /// <summary>Makes exactly the given probes fail on this host from now on.</summary>
     public void FailProbes(IReadOnlyList<string> failed) => DeliverToNode(DaemonGeneration, node => node.OnProbes(LocalTime, failed, this));
@@ -514,7 +512,7 @@ public sealed partial class SimulatedHost
         if (state.IsPrimary && state.Position.Era != _lastSeenEra) _world.CommandDurabilityChecker?.CheckCommandsAreDurable(this, state);
         _lastSeenEra = state.Position.Era;
         ReportedResources = state;
-        if (state.IsPrimary) _storedConfirmations = state.Confirmed;
+        if (state.IsPrimary && _storesConfirmations) _storedConfirmations = state.Confirmed;
         _world.UnmanagedCopyChecker.OnResourcesChanged(this, state);
         TrackFencingNeed(state);
         TrackAwaitedNodes(state);

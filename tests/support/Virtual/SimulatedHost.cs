@@ -107,7 +107,10 @@ public sealed partial class SimulatedHost : INodeEffects, INodeObserver, IKeeper
     public bool IsRunning => Node is not null;
 
     /// <summary>True if the daemon is running and has been asked to leave the cluster.</summary>
-    public bool IsLeaving => IsRunning && (_isLeaving || _orderlyStop is not null);
+    public bool IsLeaving => IsRunning && (_isLeaving || _handover is not null);
+
+    /// <summary>True if the daemon is handing over its resources because no other daemon follows.</summary>
+    public bool IsStoppingForGood => _handover?.Kind == ShutdownKind.ForGood;
 
     /// <summary>The current time on this host's clock.</summary>
     public Instant LocalTime => ToLocalTime(_world.Now);
@@ -156,7 +159,8 @@ public sealed partial class SimulatedHost : INodeEffects, INodeObserver, IKeeper
         if (_isWithoutPower) _storedConfirmations = [];
         if (_isWithoutPower || DaemonGeneration == 0) Unmanaged.StartEnabledServices();
         if (_isWithoutPower) (_isWithoutPower, PoweredOnAt) = (false, _world.Now);
-        (_recalledConfirmations, _storedConfirmations) = (_storedConfirmations, []);
+        (_recalledConfirmations, _storedConfirmations, _storesConfirmations) = (_storedConfirmations, [], true);
+        _world.DaemonStarting?.Invoke(this);
         DaemonGeneration++;
         IncarnationId = new IncarnationId(_random.NextUInt64(), _random.NextUInt64());
         IncarnationIndex = _world.History.AddIncarnation(new ViewMember(Id, IncarnationId.ShortId), hasDisk && !isOlderDisk);
@@ -397,7 +401,7 @@ public sealed partial class SimulatedHost : INodeEffects, INodeObserver, IKeeper
         RecordLease(node);
         _world.Managed?.Checker.Check(this, node);
         LeaveIfRestartConfirmed(node);
-        _orderlyStop?.Advance(node);
+        _handover?.Advance();
         CheckLockTable(node);
         var deadline = node.NextDeadline;
         if (deadline == Instant.Never) return;
@@ -440,7 +444,7 @@ public sealed partial class SimulatedHost : INodeEffects, INodeObserver, IKeeper
         CheckDecisionReplay();
         SaveGroupCounters();
         Node = null;
-        (_orderlyStop, ReportedResources) = (null, null);
+        (_handover, ReportedResources) = (null, null);
         LastRegularView = null;
         _isWakeScheduled = false;
         ClearSocket();

@@ -19,6 +19,7 @@ internal sealed class Campaign(Plan template, Action<string> log)
     private readonly List<RunResult> _failures = [];
     private readonly SortedDictionary<string, int> _workloads = new(StringComparer.Ordinal);
     private readonly SortedDictionary<string, int> _exemptions = new(StringComparer.Ordinal);
+    private readonly SortedDictionary<string, int> _outcomes = new(StringComparer.Ordinal);
     private (int Runs, int Void, long Views, TimeSpan Simulated) _total;
     private TimeSpan _processorTime;
 
@@ -37,19 +38,22 @@ internal sealed class Campaign(Plan template, Action<string> log)
     }
 
     /// <summary>Simulates seeds until all are done, the time is up or too many have failed. Then logs a summary.</summary>
-    public void Run(IEnumerable<ulong> seeds, int jobs)
+    public void Run(IEnumerable<ulong> seeds, int jobs) => Run(seeds.Select(seed => template with { Seed = seed }), jobs);
+
+    /// <summary>Like <see cref="Run(IEnumerable{ulong}, int)"/>, for plans that may have steps of their own.</summary>
+    public void Run(IEnumerable<Plan> plans, int jobs)
     {
         var timeAtStart = Environment.CpuUsage.TotalTime;
-        var source = seeds.TakeWhile(_ =>
+        var source = plans.TakeWhile(_ =>
             _failures.Count < FailuresMax && !(Environment.CpuUsage.TotalTime - timeAtStart >= ProcessorTimeLimit));
         var unbuffered = Partitioner.Create(source, EnumerablePartitionerOptions.NoBuffering);
-        Parallel.ForEach(unbuffered, new ParallelOptions { MaxDegreeOfParallelism = jobs }, seed =>
+        Parallel.ForEach(unbuffered, new ParallelOptions { MaxDegreeOfParallelism = jobs }, plan =>
         {
             // A run that never ends would otherwise not reveal its seed.
             using var alarm = new Timer(
-                _ => log($"seed {seed} is taking more than {LongRunThreshold}"), null, LongRunThreshold, Timeout.InfiniteTimeSpan);
-            var result = SimulationRun.Execute(template with { Seed = seed });
-            lock (_gate) Add(result);
+                _ => log($"seed {plan.Seed} is taking more than {LongRunThreshold}"), null, LongRunThreshold, Timeout.InfiniteTimeSpan);
+            var result = SimulationRun.Execute(plan);
+            lock (_gate) Add(result, isReplay: plan.Steps is not null);
         });
         _processorTime = Environment.CpuUsage.TotalTime - timeAtStart;
         log(FormatSummary());
@@ -58,15 +62,22 @@ internal sealed class Campaign(Plan template, Action<string> log)
     private static string Format(IEnumerable<KeyValuePair<string, int>> counts) =>
         string.Join(", ", counts.Select(static each => $"{each.Key} {each.Value}"));
 
-    private void Add(RunResult result)
+    private void Add(RunResult result, bool isReplay)
     {
         _total = (_total.Runs + 1, _total.Void + (result.IsVoid ? 1 : 0), _total.Views + result.Views, _total.Simulated + result.Simulated);
         foreach (var name in result.Plan.Workloads) _workloads[name] = _workloads.GetValueOrDefault(name) + 1;
         foreach (var name in result.Exemptions.Select(static each => $"{each}"))
             _exemptions[name] = _exemptions.GetValueOrDefault(name) + 1;
+        if (result.Outcome is { } outcome) _outcomes[outcome] = _outcomes.GetValueOrDefault(outcome) + 1;
         if (_total.Runs % 1000 == 0) log($"{_total.Runs} runs, {_failures.Count} failed");
         if (result.Violation is not { } violation) return;
         _failures.Add(result);
+        if (isReplay)
+        {
+            log($"FAILED {violation.Id}: {violation.Description}\n{result.Plan}");
+            return;
+        }
+
         var options = string.Concat(template.Settings.Select(static each => $" --{each.Key} {each.Value}"))
             + (template.Workloads.Count == 0 ? "" : $" --workloads {string.Join(',', template.Workloads)}");
         log($"FAILED seed {result.Plan.Seed}: {violation.Id}: {violation.Description}\n"
@@ -81,5 +92,6 @@ internal sealed class Campaign(Plan template, Action<string> log)
          simulated {_total.Simulated.TotalHours:F1} hours with {_total.Views} views in {_processorTime.TotalSeconds:F1} s of processor time
          workloads: {Format(_workloads)}
          runs in which an exemption began: {Format(_exemptions)}
+         outcomes while the faults stay: {Format(_outcomes)}
          """);
 }

@@ -18,12 +18,13 @@ internal static class CommandLine
         ("table", []),
         ("unreached", []),
         ("soak", ["seed", "seeds", "base", "jobs", "budget", "trace-from"]),
+        ("stops", ["base", "jobs", "failures"]),
         ("scenario", ["trace", "plan", "shrink"]),
         ("seed", ["workloads", "quorum", "trace", "plan", "shrink"]),
         ("", ["workloads", "quorum", "seeds", "base", "cpu", "jobs", "failures", "skip"]),
     ];
 
-    private static readonly string[] Flags = ["help", "table", "trace", "plan", "shrink"];
+    private static readonly string[] Flags = ["help", "table", "stops", "trace", "plan", "shrink"];
 
     private static IEnumerable<string> AllOptions =>
         Commands.SelectMany(static command => command.Others.Append(command.Option)).Where(static name => name.Length > 0);
@@ -35,6 +36,8 @@ internal static class CommandLine
                                  run one seed; print its events, its plan, or the smallest plan that fails in the same way
         --scenario FILE [--trace] [--plan] [--shrink]
                                  run a saved plan
+        --stops [--base B] [--jobs J] [--failures F]
+                                 stop a whole cluster in every order, and start every set of survivors
         --soak TIME [--seeds N] [--base B] [--jobs J] [--budget MILLIONS]
                                  runs of TIME (30m, 6h, 7d) with persistent faults, each scaled down to its budget of events
         --soak TIME --seed S [--budget MILLIONS] [--trace-from TIME]
@@ -92,7 +95,9 @@ internal static class CommandLine
             ProcessorTimeLimit = options.GetDuration("cpu", TimeSpan.FromSeconds(1)),
         };
         var seeds = ListSeeds(options, options.Has("cpu") ? int.MaxValue : 100).Except(options.GetUInt64List("skip") ?? []);
-        campaign.Run(seeds, options.GetInt32("jobs", 1, min: 1));
+        var jobs = options.GetInt32("jobs", 1, min: 1);
+        if (options.Has("stops")) campaign.Run(StopEnumeration.ListPlans(options.GetUInt64("base", 1)), jobs);
+        else campaign.Run(seeds, jobs);
         return campaign.HasPassed ? 0 : 1;
     }
 
@@ -109,7 +114,8 @@ internal static class CommandLine
         if (result.Violation is { } violation) Console.WriteLine($"# {violation}".ReplaceLineEndings("\n# "));
         Console.WriteLine(string.Create(
             CultureInfo.InvariantCulture,
-            $"# {(result.Violation is not null ? "failed" : result.IsVoid ? "void" : "passed")}: trace {result.TraceHash:x16}, "
+            $"# {(result.Violation is not null ? "failed" : result.IsVoid ? "void" : "passed")}: "
+            + $"{(result.Outcome is { } outcome ? $"{outcome}, " : "")}trace {result.TraceHash:x16}, "
             + $"{result.Simulated.TotalSeconds:F1} s simulated, {result.Views} views"));
         return result.Violation is null ? 0 : 1;
     }

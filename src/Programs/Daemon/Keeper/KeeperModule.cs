@@ -14,6 +14,8 @@ internal sealed class KeeperModule(
     /// <summary>True once a handover has begun. The node's departure is its last step.</summary>
     public bool HasBegunHandover { get; private set; }
 
+    public HandoverDriver Handover { get; } = new(node.Identity.Self.Name, node.Host, keeper, node.Logger);
+
     public IEnumerable<Task> Start(CancellationToken cancellationToken) =>
     [
         activation.RunAsync(cancellationToken),
@@ -26,13 +28,7 @@ internal sealed class KeeperModule(
         HasBegunHandover = startupConfiguration.Resources.Count > 0
             || (keeper.Lease.HasPage && resources.Current?.State is { Resources.Count: > 0 } or { LocalResources.Count: > 0 });
         if (!HasBegunHandover) return Task.CompletedTask;
-        var handover = new ShutdownHandover(
-            node.Identity.Self.Name, node.Host, keeper, resources,
-            new ReleaseDeadline(
-                resources.Current is { State.Resources: { Count: > 0 } activeResources }
-                    ? [.. activeResources.Select(static resource => resource.Spec)]
-                    : startupConfiguration.Resources),
-            node.CurrentConfiguration.Value, node.Logger).HandOverAsync(isSigTerm);
+        var handover = Handover.HandOverAsync(isSigTerm, node.CurrentConfiguration.Value, startupConfiguration.Resources);
         return Task.WhenAll(handover, SystemdJobs.ExpediteStartsAsync(handover, () => keeper.Status.IsResponding == false));
     }
 }

@@ -336,7 +336,9 @@ internal sealed class KeeperSession(
         {
             KeeperSessionLog.ShuttingDown(logger, node);
             await host.InvokeAsync(loop => loop.Node.OnKeeperEvent(loop.Now, new KeeperEvent.Leaving(), loop), cancellationToken);
-            await ShutdownHandover.WaitUntilResourcesStoppedAsync(host, resources, cancellationToken);
+            for (var revision = resources.LastRevision;
+                !await host.QueryAsync(static ring => ring.Node.HasReleasedResources, cancellationToken); revision = resources.LastRevision)
+                await resources.WaitForNewerRevisionAsync(revision, cancellationToken);
             await link.SendAsync(new KeeperCommand.Leave(), cancellationToken);
         }
         catch (Exception exception) when (exception is OperationCanceledException or RingStoppedException)

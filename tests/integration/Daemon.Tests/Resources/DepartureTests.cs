@@ -1,5 +1,4 @@
 using Membership.Daemon.Keeper;
-using Membership.Daemon.Resources;
 using Membership.Daemon.Ring;
 using Membership.Namespaces;
 using Membership.Node;
@@ -22,11 +21,10 @@ public sealed class DepartureTests
         await WaitForNodeAsync(leaving, "quorum", static node => node.Quorum.IsQuorate);
         using var keeper = new LocalKeeper(null);
 
+        var driver = new HandoverDriver("n2", leaving, keeper, NullLogger.Instance);
         await (usesHandover
-            ? new ShutdownHandover(
-                "n2", leaving, keeper, new ResourceHistory(), new ReleaseDeadline([]), cluster[1].Reload.LastValidFile, NullLogger.Instance)
-                .HandOverAsync(isSignal: false)
-            : ShutdownHandover.DepartWithoutResourcesAsync("n2", leaving, isSignal: false, NullLogger.Instance));
+            ? driver.HandOverAsync(isSignal: false, cluster[1].Reload.LastValidFile, [])
+            : driver.DepartWithoutResourcesAsync(isSignal: false));
         await cluster[1].LeaveAsync();
 
         await WaitForNodeAsync(staying, "the clean departure of n2", static node => node.Resources.LeftCleanly is [{ Value: 2 }]);

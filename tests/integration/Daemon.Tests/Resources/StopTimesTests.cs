@@ -1,5 +1,5 @@
-using Membership.Daemon.Keeper;
 using Membership.Failover;
+using Membership.Node;
 
 namespace Membership.Daemon.Tests.Resources;
 

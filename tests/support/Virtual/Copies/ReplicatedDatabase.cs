@@ -55,6 +55,9 @@ public sealed class ReplicatedDatabase
 
     internal VirtualCopy GetCopy(NodeId node) => Copies.First(copy => copy.Host.Id == node);
 
+    /// <summary>Returns true if the copy has every write that was acknowledged on any branch.</summary>
+    internal bool HasAllWrites(VirtualCopy copy) => _acknowledgedByBranch.Values.All(copy.Data.Includes);
+
     internal long NextWrite() => ++_lastWrite;
 
     internal ulong NextIdentity() => ++_lastIdentity;

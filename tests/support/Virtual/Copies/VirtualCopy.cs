@@ -79,6 +79,9 @@ internal sealed class VirtualCopy(ReplicatedDatabase database, SimulatedCluster 
 
     private CopyId Id => new(host.Id, Data.Identity);
 
+    /// <summary>Returns true if this primary acknowledges no write that the copy on the node lacks.</summary>
+    public bool WaitsFor(NodeId node) => _effectiveWaitSet?.Copies.Any(copy => copy.Node == node) == true;
+
     /// <summary>Erases the data. A database that runs on it crashes.</summary>
     public void Erase()
     {

@@ -23,6 +23,9 @@ public sealed partial class SimulatedHost
     /// <summary>True if the host has mains power, so that it runs unless it has been fenced.</summary>
     internal bool HasMainsPower { get; private set; } = true;
 
+    /// <summary>What the devices report while the host does not boot, such as "on" if it hangs. Null for a loss of mains power.</summary>
+    public PowerStatus? StatusWhileDown { get; set; }
+
     /// <summary>True if fence devices have cut the host's power. The host stays off until it is powered on again.</summary>
     public bool IsPoweredOffByFencing => Outlets is { AreAllOff: true };
 

@@ -38,10 +38,11 @@ internal sealed class SimulatedPowerOutlets(
         IsUnresponsive ? PowerStatus.Unknown
         : AreAllOff ? PowerStatus.Off
         : host.HasMainsPower ? PowerStatus.On
-        : options.StatusAfterPowerLoss;
+        : StatusWhileDown;
 
-    private bool IsUnresponsive =>
-        world.Now < _unresponsiveUntil || (!host.HasMainsPower && options.StatusAfterPowerLoss == PowerStatus.Unknown);
+    private PowerStatus StatusWhileDown => host.StatusWhileDown ?? options.StatusAfterPowerLoss;
+
+    private bool IsUnresponsive => world.Now < _unresponsiveUntil || (!host.HasMainsPower && StatusWhileDown == PowerStatus.Unknown);
 
     /// <summary>Makes the devices unresponsive for the given time in nanoseconds.</summary>
     public void MakeUnresponsive(long duration) => _unresponsiveUntil = Math.Max(_unresponsiveUntil, world.Now + duration);

@@ -24,15 +24,16 @@ internal static class QuorumModes
     public static QuorumOptions Majority(int nodes) =>
         new() { Self = new NodeId(1), Voters = [.. Enumerable.Range(1, nodes).Select(static id => new Voter(new NodeId((ushort)id), 1))] };
 
-    public static QuorumOptions Choose(Choices settings, IReadOnlyList<string> allowed)
+    /// <param name="isSmall">The cluster has the plain size of its mode.</param>
+    public static QuorumOptions Choose(Choices settings, IReadOnlyList<string> allowed, bool isSmall)
     {
         var modes = All.Where(each => allowed.Contains(each.Name)).SelectMany(static each => Enumerable.Repeat(each, each.Weight));
         var (name, _, sizes) = settings.Pick("quorum", [.. modes], static each => each.Name);
-        var nodes = settings.Pick("nodes", sizes);
+        var nodes = isSmall ? sizes[0] : settings.Pick("nodes", sizes);
         var plain = Majority(nodes) with
         {
             WaitForAll = settings.Flag("wait-for-all", name == "two-node" ? 0.7 : 0.2),
-            WaitForAllTimeout = TimeSpan.FromSeconds(settings.Count("wait-for-all-timeout", 0, 3, plain: 0)),
+            WaitForAllTimeout = TimeSpan.FromSeconds(settings.Pick("wait-for-all-timeout", [0, 0, 0, 1, 2, 3])),
         };
         return name switch
         {

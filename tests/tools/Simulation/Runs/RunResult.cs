@@ -9,8 +9,10 @@ namespace Membership.Simulation.Runs;
 /// <param name="Plan">The settings and steps that the run has used. Replaying them repeats it.</param>
 /// <param name="Violation">The first violation, or null.</param>
 /// <param name="IsVoid">The run has ended early, in a state that no guarantee covers.</param>
+/// <param name="Outcome">See <see cref="SimulationRun.Outcome"/>.</param>
 internal sealed record RunResult(
-    Plan Plan, Violation? Violation, bool IsVoid, ulong TraceHash, TimeSpan Simulated, int Views, IReadOnlyList<Exemption> Exemptions)
+    Plan Plan, Violation? Violation, bool IsVoid, ulong TraceHash, TimeSpan Simulated, int Views, IReadOnlyList<Exemption> Exemptions,
+    string? Outcome)
 {
     private const int StackFramesShown = 6;
 

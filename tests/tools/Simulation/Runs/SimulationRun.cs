@@ -26,7 +26,7 @@ internal sealed class SimulationRun
         _plan = plan.Workloads.Count > 0 ? plan : plan with { Workloads = WorkloadCatalog.Draw(Settings.Stream("workloads"), mode) };
         _kinds = WorkloadCatalog.Resolve(_plan.Workloads, mode);
         _surroundings = new Surroundings(Settings, isCalm: _kinds.Any(static kind => kind.IsCalm));
-        Options = _surroundings.ChooseOptions(QuorumModes.Choose(Settings, WorkloadCatalog.ListQuorumModes(_kinds)));
+        Options = _surroundings.ChooseOptions(QuorumModes.Choose(Settings, WorkloadCatalog.ListQuorumModes(_kinds), LeavesFaults));
         _workloads = [.. _kinds.Select(kind => kind.Create(this))];
         foreach (var workload in _workloads) Options = workload.Configure(Options);
 
@@ -52,11 +52,16 @@ internal sealed class SimulationRun
 
     public FaultInjector Faults { get; }
 
+    /// <summary>How the run has ended, for the statistics of a campaign; null if its workloads do not tell.</summary>
+    public string? Outcome { get; set; }
+
     public IReadOnlyList<SimulatedHost> Hosts => World.Hosts;
 
     public QuorumOptions Quorum => Options.Quorum!;   // not null: every run chooses a mode
 
     public NodeId[] Nodes => [.. Quorum.Voters.Select(static voter => voter.Node)];
+
+    private bool LeavesFaults => _kinds[0].LeavesFaults;
 
     /// <exception cref="UsageException">The plan names an unknown workload, or a combination that is impossible.</exception>
     public static RunResult Execute(Plan plan, Action<string>? trace = null)
@@ -80,7 +85,7 @@ internal sealed class SimulationRun
             run._plan with { Settings = run.Settings.Made, Steps = run.Schedule.Executed },
             world.History.Violations is [var first, ..] ? first : violation, isVoid, world.TraceHash,
             TimeSpan.FromMicroseconds(world.Now / 1000), world.History.RegularViewCount,
-            [.. Enum.GetValues<Exemption>().Where(world.Exemptions.Has)]);
+            [.. Enum.GetValues<Exemption>().Where(world.Exemptions.Has)], run.Outcome);
     }
 
     public bool Has(string workload) => _kinds.Any(kind => kind.Name == workload);
@@ -119,6 +124,7 @@ internal sealed class SimulationRun
         Boot();
         _workloads.ForEach(static workload => workload.AwaitStart());
         _workloads.ForEach(static workload => workload.PlayEpisodes());
+        if (LeavesFaults) return;
 
         // Episodes have faults of their own, so half of those runs need no more.
         var isSkipped = _kinds.All(static kind => kind.HasEpisodes) && Settings.Stream("skip faults").Chance(0.5);

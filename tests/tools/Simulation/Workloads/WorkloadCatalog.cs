@@ -20,6 +20,9 @@ internal sealed record WorkloadKind(string Name, int Weight, Func<SimulationRun,
 
     public bool HasEpisodes { get; init; }
 
+    /// <summary>It runs alone, and its episodes end the run, because their faults are never repaired.</summary>
+    public bool LeavesFaults { get; init; }
+
     /// <summary>Its episodes assert that nothing is disturbed, which holds only with the default timing and a quiet network.</summary>
     public bool IsCalm { get; init; }
 }
@@ -59,6 +62,8 @@ internal static class WorkloadCatalog
         { Needs = "copies", Excludes = ["resources", "ride-through", "roles"], OldestProtocol = V6, HasEpisodes = true, IsCalm = true },
         new("copies", 3, static run => new CopyWorkload(run), "a replicated database loses no acknowledged write") { HasEpisodes = true },
         new("roles", 1, static run => new RoleWorkload(run), "an OCF agent with roles, notifications and durable attributes"),
+        new("serving", 3, static run => new ServingWorkload(run), "no fault is repaired, and the survivors must serve if that is safe")
+        { Modes = ["majority", "witness", "two-node"], OldestProtocol = ProtocolVersions.V7, LeavesFaults = true, IsCalm = true },
         new("checkpoints", 3, static run => new CheckpointWorkload(run), "present and former lock holders share a checkpoint")
         { OldestProtocol = V6 },
         new("votes", 1, static run => new VoteWorkload(run), "operators change the votes")
@@ -107,7 +112,7 @@ internal static class WorkloadCatalog
     private static string? FindConflict(List<WorkloadKind> kinds, string? mode) =>
         (from kind in kinds
          from other in kinds
-         where other != kind && kind.Excludes.Contains(other.Name)
+         where other != kind && (kind.LeavesFaults || kind.Excludes.Contains(other.Name))
          select $"the workloads {kind.Name} and {other.Name} cannot run together")
         .Concat(
             from kind in kinds

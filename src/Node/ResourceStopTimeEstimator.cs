@@ -1,10 +1,10 @@
 using Membership.Failover;
 using Membership.ResourceTypes;
 
-namespace Membership.Daemon.Keeper;
+namespace Membership.Node;
 
 /// <summary>Computes how long stopping a set of resources can take.</summary>
-internal static class ResourceStopTimeEstimator
+public static class ResourceStopTimeEstimator
 {
     /// <summary>The time allowed for an OCF agent that has no <c>stop_timeout</c>. Only the keeper knows what the agent advises.</summary>
     private static readonly TimeSpan AgentStopTimeMax = TimeSpan.FromMinutes(10);

@@ -1,9 +1,9 @@
 using Membership.Failover;
 
-namespace Membership.Daemon.Keeper;
+namespace Membership.Node;
 
 /// <summary>Decides how long a stopping daemon waits for its resources to stop. The keeper enforces the timeout of each stop.</summary>
-internal sealed class ReleaseDeadline(IReadOnlyList<ResourceSpec> resources)
+public sealed class ReleaseDeadline(IReadOnlyList<ResourceSpec> resources)
 {
     /// <summary>Extra time for the ring to deliver the message that the last resource has stopped.</summary>
     private static readonly TimeSpan Margin = TimeSpan.FromSeconds(5);

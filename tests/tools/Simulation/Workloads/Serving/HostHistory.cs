@@ -1,0 +1,40 @@
+namespace Membership.Simulation.Workloads;
+
+/// <summary>What has really happened to one host. A meeting is a quorate view of all nodes.</summary>
+internal sealed class HostHistory
+{
+    public bool IsCut { get; set; }
+
+    public bool IsStandby { get; set; }
+
+    /// <summary>The daemon started when the keeper had no lease, and has not been quorate since.</summary>
+    public bool HasJustResumed { get; set; }
+
+    public bool HasPausedSinceMeeting { get; set; }
+
+    public bool HasDaemonMetAll { get; set; }
+
+    /// <summary>The host's last daemon with quorum announced its departure to other members.</summary>
+    public bool LeftCleanly { get; set; }
+
+    /// <summary>The host ran the exclusive service when it last had quorum.</summary>
+    public bool WasOwner { get; set; }
+
+    /// <summary>Since the last meeting, the witness has voted for a ring without this host.</summary>
+    public bool WitnessVotedWithout { get; set; }
+
+    /// <summary>The witness has restarted since the last meeting.</summary>
+    public bool WitnessHasRestarted { get; set; }
+
+    /// <summary>Why a primary has run without waiting for this copy; null once it has waited for some time again.</summary>
+    public Verdict? OutOfStep { get; set; }
+
+    /// <summary>Since the last meeting, this host has acknowledged writes alone for some time.</summary>
+    public bool HasBeenSolePrimary { get; set; }
+
+    /// <summary>The last time at which a primary did not wait for this copy.</summary>
+    public long UnawaitedAt { get; set; }
+
+    /// <summary>The last time at which this host was not acknowledging writes alone.</summary>
+    public long NotAloneAt { get; set; }
+}

@@ -1,0 +1,126 @@
+using Membership.Simulation.Runs;
+using Membership.Virtual;
+using static Membership.Simulation.Runs.SimulationRun;
+
+namespace Membership.Simulation.Workloads;
+
+/// <summary>Lets time pass, and records the history of the hosts and the outages that a client would see.</summary>
+internal sealed class ObservedHosts(SimulationRun run, ReplicatedDatabase? database)
+{
+    private const long SampleInterval = Second / 10;
+
+    /// <summary>The time in which the nodes' records follow a change of the witness's grant or of the primary's wait set.</summary>
+    private const long RecordTime = 2 * Second;
+
+    private readonly HostHistory[] _histories = [.. run.Hosts.Select(static _ => new HostHistory())];
+    private (long Count, long At) _acknowledged;
+    private long _apartAt;
+    private SimulatedHost? _primary;
+
+    public ReplicatedDatabase? Database => database;
+
+    public bool IsWitnessUp { get; set; } = true;
+
+    /// <summary>An operator has cancelled the wait for all nodes.</summary>
+    public bool IsWaitCancelled { get; set; }
+
+    public long LastOutageAt { get; private set; }
+
+    /// <summary>All nodes have had quorum together for some time, and every copy is in step.</summary>
+    public bool IsWhole => Now - _apartAt >= RecordTime && Array.TrueForAll(_histories, static each => each.OutOfStep is null);
+
+    private long Now => run.World.Now;
+
+    public HostHistory this[SimulatedHost host] => _histories[host.NodeIndex];
+
+    public void Begin()
+    {
+        run.World.DaemonStarting = host =>
+        {
+            var history = this[host];
+            history.HasJustResumed |= !host.Keeper.HasLease;
+            (history.HasDaemonMetAll, _apartAt) = (false, Now);
+            history.HasPausedSinceMeeting |= history.HasJustResumed;
+        };
+        run.World.ViewInstalled = (host, view) => this[host].HasDaemonMetAll |= view.Members.Count == run.Hosts.Count;
+    }
+
+    public void Wait(long duration, Func<bool>? until = null)
+    {
+        for (var end = Now + duration; Now < end && until?.Invoke() != true; Sample()) run.Advance(Math.Min(SampleInterval, end - Now));
+    }
+
+    /// <summary>Returns the resources that a client could not use now.</summary>
+    public List<string> ListDown() =>
+    [
+        .. from spec in run.Options.Resources
+           where spec.CopyOf is null
+           where !run.Hosts.Any(host => host.ServesResource(spec.Name)) || (spec.IsPrimaryRole && Now - _acknowledged.At > Second)
+           select spec.Name,
+    ];
+
+    public bool HasAllWrites(SimulatedHost host) => database is null || database.HasAllWrites(database.GetCopy(host.Id));
+
+    /// <summary>Returns true if these nodes must not be quorate, because all of them have started after a pause and some are missing.</summary>
+    public bool MustWaitForAll(IReadOnlyCollection<SimulatedHost> side) =>
+        run.Quorum is { WaitForAll: true, WaitForAllTimeout.Ticks: 0 } && !IsWaitCancelled && side.Count < run.Hosts.Count
+        && side.All(host => this[host].HasJustResumed);
+
+    public void OnWitnessRestarted()
+    {
+        _apartAt = Now;
+        foreach (var history in _histories) history.WitnessHasRestarted = true;
+    }
+
+    private List<SimulatedHost> ListMembers(SimulatedHost host) =>
+        [.. run.Hosts.Where(other => host.Node?.Quorum.View?.Members.Any(member => member.Node == other.Id) == true)];
+
+    private void Sample()
+    {
+        var quorate = run.Hosts.Where(static host => host.Node is { Quorum.IsQuorate: true }).ToList();
+        foreach (var host in quorate) SampleQuorate(host, this[host]);
+        if (!run.Hosts.All(run.IsSettled)) _apartAt = Now;
+        foreach (var host in run.Hosts)
+        {
+            var history = this[host];
+            history.WitnessVotedWithout |= run.Witness?.GrantMembers is [_, ..] granted && granted.All(member => member.Node != host.Id);
+            if (Now - _apartAt < RecordTime) continue;
+            history.WitnessVotedWithout = history.WitnessHasRestarted = history.HasPausedSinceMeeting = false;
+        }
+
+        if (database is not null) SampleCopies(database, quorate);
+        if (ListDown().Count > 0) LastOutageAt = Now;
+    }
+
+    private void SampleQuorate(SimulatedHost host, HostHistory history)
+    {
+        var members = ListMembers(host);
+        if (history.HasJustResumed && MustWaitForAll(members))
+            throw new InvariantViolationException("I114", $"node {host.Id} is quorate after a pause, although it has not met the others");
+        foreach (var member in members) this[member].HasJustResumed &= !member.IsRunning || member.Node is { Quorum.IsQuorate: false };
+        history.WasOwner = host.RunsService(ReplicatedDatabase.Name) || host.HoldsResource(ReplicatedDatabase.Name);
+        if (members.Count > 1) history.LeftCleanly = host.IsStoppingForGood;
+    }
+
+    private void SampleCopies(ReplicatedDatabase copies, List<SimulatedHost> quorate)
+    {
+        if (copies.AcknowledgedCount != _acknowledged.Count) _acknowledged = (copies.AcknowledgedCount, Now);
+        var primary = quorate.Find(static host => host.Copy is { IsPrimary: true });
+        var isNew = primary is not null && primary != _primary;
+        _primary = run.Hosts.FirstOrDefault(host => (host == primary || host == _primary) && host.Copy is { IsPrimary: true });
+        if (primary is not { Copy: { } open }) return;
+        var members = ListMembers(primary);
+        foreach (var host in run.Hosts)
+        {
+            var history = this[host];
+            if (host != primary && (isNew || !open.WaitsFor(host.Id))) history.UnawaitedAt = Now;
+            if (host != primary || members.Count > 1 || Now - _acknowledged.At > Second / 2) history.NotAloneAt = Now;
+            history.HasBeenSolePrimary = host == primary && members.Count == 1
+                && (history.HasBeenSolePrimary || Now - history.NotAloneAt >= RecordTime);
+            history.OutOfStep = !members.Contains(host) ? Verdict.MayLackWrites
+                : host == primary || (Now - history.UnawaitedAt >= RecordTime && open.WaitsFor(host.Id)) ? null
+                : history.OutOfStep ?? (isNew ? Verdict.JustPromoted : null);
+            if (history.OutOfStep == Verdict.MayLackWrites && !members.Contains(host)) history.UnawaitedAt = Now;
+        }
+    }
+}
