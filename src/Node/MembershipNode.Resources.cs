@@ -184,6 +184,22 @@ public sealed partial class MembershipNode
         }
     }
 
+    /// <summary>Repeats the previous daemon's evidence about absent nodes, unless they may have acted since. Follows the inventory.</summary>
+    /// <param name="confirmed">The last value of that daemon's <see cref="FailoverState.Confirmed"/>.</param>
+    /// <param name="isLeaseValid">That daemon's lease has not expired yet.</param>
+    public void RecallConfirmations(Instant now, IReadOnlyList<Absence> confirmed, bool isLeaseValid, INodeEffects effects)
+    {
+        // The peer of a pair acts only with proof that this node is off, so it is enough that the lease was valid at the start.
+        if (!isLeaseValid && !(_inherited != Inheritance.None && Quorum.IsTwoNode)) return;
+        foreach (var absence in confirmed)
+        {
+            Operation operation = absence.IsDeparture
+                ? new Operation.DepartureRecalled(absence.Node, absence.Id)
+                : new Operation.ConfirmAbsence(absence.Node, absence.Id, IsPermanent: false);
+            Operate(now, operation, effects);
+        }
+    }
+
     /// <inheritdoc cref="FailoverNode.FindResource"/>
     public ResourceSpec? FindResource(string name) => _resources.Failover.FindResource(name);
 

@@ -12,7 +12,7 @@ public sealed partial class MembershipNode
     public NodeId Self => _resources.Failover.Self;
 
     /// <summary>False once waiting for <see cref="IsRestartAcknowledged"/> would only use up the grace.</summary>
-    public bool CanRestartBeAcknowledged => Quorum.IsQuorate && !_resources.Failover.CanAbsentNodesAct;
+    public bool CanRestartBeAcknowledged => Quorum.IsQuorate && !_resources.Failover.CouldRestartBeIgnored;
 
     /// <inheritdoc cref="FailoverNode.IsAnyDaemonRestarting"/>
     public bool IsAnyDaemonRestarting => _resources.Failover.IsAnyDaemonRestarting;

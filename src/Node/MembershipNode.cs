@@ -66,6 +66,9 @@ public sealed record NodeStartOptions(
 
     /// <summary>True if an earlier incarnation persisted checkpoints that cannot be read.</summary>
     public bool AreCheckpointsDamaged { get; init; }
+
+    /// <summary>What the previous daemon has left on this host.</summary>
+    public Predecessor Predecessor { get; init; }
 }
 
 /// <summary>
@@ -85,6 +88,7 @@ public sealed partial class MembershipNode : IDisposable
     private readonly LockTableAdapter _locks;
     private readonly TableAdapter[] _tables;
     private readonly LayerEffectRouter _wiring;
+    private readonly Inheritance _inherited;
     private TimeSpan _shortStallThreshold;
     private TimeSpan _longStallThreshold;
     private Instant _lastInputAt;
@@ -110,6 +114,9 @@ public sealed partial class MembershipNode : IDisposable
             replication, start.Incarnation.ShortId, start.Resources, start.PersistedTables, start.DecisionRecorder);
         _resources.Failover.FileStatus = _quorum;
         SetGrace(start.Grace);
+        _inherited = start.Predecessor.Valid;
+        if (_inherited.HasFlag(Inheritance.Quorum)) _quorum.InheritQuorum();
+        _resources.Failover.Inherit(_inherited);
         _locks = new LockTableAdapter(
             replication with { SnapshotChunkBytes = start.SnapshotChunkBytes, PendingOperationsMax = start.PendingLockOperationsMax },
             start.Incarnation.ShortId, _resources.Failover, start.Totem.MessageBytesMax, start.PersistedTables?.LockLongLeases);

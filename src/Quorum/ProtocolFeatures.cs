@@ -97,4 +97,10 @@ public static class ProtocolFeatures
 
     /// <summary>A file is not activated if an operator has set the votes of all its nodes to zero.</summary>
     public const uint LastVoteInFiles = ProtocolVersions.V7;
+
+    /// <summary>The disk has the timeouts of the nodes' watchdogs, and an exclusive start waits until a new timeout is stored.</summary>
+    public const uint StoredWatchdogs = ProtocolVersions.V7;
+
+    /// <summary>An operator can promote a copy by stating that the absent nodes have stayed down.</summary>
+    public const uint StayedDown = ProtocolVersions.V7;
 }

@@ -52,6 +52,9 @@ public sealed partial class QuorumNode
         State = CreateState(null, decision with { IsQuorate = false, Explanation = "this node has not formed a view yet" }, true);
     }
 
+    /// <summary>Exempts this daemon from wait-for-all, because it continues one that was quorate. Call it before the first view.</summary>
+    public void InheritQuorum() => _waitsForAll = false;
+
     /// <summary>The current quorum state.</summary>
     public QuorumState State { get; private set; }
 

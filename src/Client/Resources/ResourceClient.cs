@@ -153,6 +153,20 @@ public sealed class ResourceClient : IResourceClient
     public Task<ActOnResourceResponse> PromoteLosingWritesAsync(string name, uint node, CancellationToken cancellationToken = default) =>
         PromoteAsync(new PromoteCopyRequest { Name = name, Node = node, LoseWrites = true }, cancellationToken);
 
+    /// <summary>
+    /// Makes an in-sync copy the primary while the cluster waits for absent nodes that may have continued without it. The caller states
+    /// that they have not. Their copies follow when they return, or count as diverged if the statement was false.
+    /// </summary>
+    /// <remarks>Needs the admin role. The absent nodes must stay off until they can reach the others.</remarks>
+    /// <exception cref="ArgumentException"><paramref name="stayedDown"/> is empty.</exception>
+    public Task<ActOnResourceResponse> PromoteWithoutAsync(
+        string name, uint node, IReadOnlyCollection<uint> stayedDown, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(stayedDown);
+        if (stayedDown.Count == 0) throw new ArgumentException("Name the nodes that have stayed down.", nameof(stayedDown));
+        return PromoteAsync(new PromoteCopyRequest { Name = name, Node = node, StayedDown = { stayedDown } }, cancellationToken);
+    }
+
     /// <summary>Replaces the data of a copy that is not in sync by the primary's. Returns when the copying has been ordered.</summary>
     /// <remarks>Needs the admin role. <see cref="ResourceStatus.Copy"/> shows the progress.</remarks>
     public async Task<ActOnResourceResponse> RebuildAsync(string name, uint node, CancellationToken cancellationToken = default)

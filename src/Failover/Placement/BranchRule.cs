@@ -34,6 +34,18 @@ public enum BranchRefusalKind
 
     /// <summary>The resource is an OCF agent, which chooses its primary and copies its data itself.</summary>
     AgentDecides,
+
+    /// <summary>The cluster knows the newest record, so it needs no statement about absent nodes.</summary>
+    NothingToState,
+
+    /// <summary>The node may have a newer record, and the statement does not name it.</summary>
+    NotStated,
+
+    /// <summary>The node is a member that has lost its state directory, so nothing can confirm a statement about it.</summary>
+    IsForgetful,
+
+    /// <summary>The node's copy may lack writes even if the statement is true.</summary>
+    NotInSync,
 }
 
 /// <summary>A refusal, with the node that it concerns.</summary>
@@ -73,6 +85,28 @@ public static class BranchRule
         return null;
     }
 
+    /// <summary>Returns null if the copy on a node has every acknowledged write, provided that these nodes have stayed down.</summary>
+    public static BranchRefusal? CheckStatement(CopySet set, NodeId node, IReadOnlyList<NodeId> stayedDown)
+    {
+        if (set.Record is not { } record || set.IsCurrent) return new(BranchRefusalKind.NothingToState, node);
+        if (CheckPromotion(set, node, mayLoseWrites: true) is { } refusal) return refusal;
+        foreach (var unheard in set.Unheard)
+        {
+            if (set.FindCopy(unheard) is { IsReachable: true }) return new(BranchRefusalKind.IsForgetful, unheard);
+            if (!stayedDown.Contains(unheard)) return new(BranchRefusalKind.NotStated, unheard);
+        }
+
+        if (!set.Spec.Capabilities.KeepsInSyncSet) return null;
+        var own = set.FindCopy(node)!.Report!;   // not null: CheckPromotion has accepted it
+        if (!record.InSync.Contains(new CopyId(node, own.Identity))) return new(BranchRefusalKind.NotInSync, node);
+        return (set with { IsCurrent = true }).CheckLog(node, own, record) switch
+        {
+            null => null,
+            PromotionObstacle.Recovering => new(BranchRefusalKind.NotReported, node),
+            _ => new(BranchRefusalKind.NotInSync, node),
+        };
+    }
+
     /// <summary>Returns null if the copy on a node may be replaced by a full copy of the primary.</summary>
     public static BranchRefusal? CheckRebuild(CopySet set, NodeId node)
     {
@@ -95,6 +129,15 @@ public static class BranchRule
         return new BranchRequest(
             node, (number << NumberShift) | (salt >> (64 - NumberShift)), [.. claimants.Select(static copy => copy.Node)]);
     }
+
+    /// <summary>Creates the request for a promotion that <see cref="CheckStatement"/> has allowed.</summary>
+    internal static BranchRequest CreateContinuation(CopySet set, NodeId node, ulong salt) =>
+        CreateRequest(set, node, mayLoseWrites: true, salt) with
+        {
+            Origin = set is { Spec.Capabilities.KeepsInSyncSet: true, Record: { } record }
+                ? new BranchOrigin(record.Branch, record.Version, record.InSync.First(copy => copy.Node == node))
+                : null,
+        };
 
     private static bool IsBehind(CopyReport copy, CopyReport chosen) =>
         chosen.Position is { } ahead && copy.Position?.IsCoveredBy(ahead) == true;

@@ -26,6 +26,11 @@ internal static class CopyOperationCodec
                 writer.WriteByte(82);
                 history.LastGrantWithoutSender.Write(writer);
                 return true;
+            case Operation.Promote { StayedDown.Count: > 0 } stated:
+                WriteHeader(writer, 88, stated.Name);
+                writer.WriteNodeId(stated.Node);
+                writer.WriteNodeIds(stated.StayedDown);
+                return true;
             case Operation.Promote promote:
                 WriteHeader(writer, 83, promote.Name);
                 writer.WriteNodeId(promote.Node);
@@ -63,8 +68,15 @@ internal static class CopyOperationCodec
         85 => new Operation.Rebuild(reader.ReadString(), reader.ReadNodeId()),
         86 => new Operation.Notified(reader.ReadString(), reader.ReadUInt64(), (TransitionPhase)reader.ReadByte()),
         ReplayReportKind => new Operation.ReplayReported(ReplayPosition.ReadAll(ref reader)),
+        88 => ReadStatement(ref reader),
         _ => null,
     };
+
+    private static Operation.Promote? ReadStatement(ref StateReader reader)
+    {
+        var promote = new Operation.Promote(reader.ReadString(), reader.ReadNodeId(), false) { StayedDown = reader.ReadNodeIds() };
+        return promote.StayedDown.Count > 0 ? promote : null;
+    }
 
     private static void WriteHeader(StateWriter writer, byte kind, string name)
     {

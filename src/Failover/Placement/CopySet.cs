@@ -97,7 +97,11 @@ public sealed record PrimaryGrant(NodeId Node, ulong StartNumber, bool IsRunning
 /// <summary>An operator's request to begin a branch, until its first record is ordered.</summary>
 /// <param name="Node">The node whose data the branch begins with.</param>
 /// <param name="Claimants">That node, and the nodes whose data is provably behind and joins the branch as it is.</param>
-public sealed record BranchRequest(NodeId Node, ulong Branch, IReadOnlyList<NodeId> Claimants);
+public sealed record BranchRequest(NodeId Node, ulong Branch, IReadOnlyList<NodeId> Claimants)
+{
+    /// <inheritdoc cref="InSyncRecord.Origin"/>
+    public BranchOrigin? Origin { get; init; }
+}
 
 /// <summary>A snapshot of the copies of a resource with roles. It is the same on all members of the view.</summary>
 /// <param name="Spec">The instance that stands for the primary role.</param>
@@ -123,6 +127,9 @@ public sealed record CopySet(ResourceSpec Spec, IReadOnlyList<DataCopy> Copies, 
 
     /// <summary>While the record is not current, the nodes that may have written a newer one and are absent or have lost it.</summary>
     public IReadOnlyList<NodeId> Unheard { get; init; } = [];
+
+    /// <inheritdoc cref="Membership.Failover.Copies.RecordEntry.Heirs"/>
+    internal IReadOnlyList<NodeId> Heirs { get; init; } = [];
 
     /// <summary>The members are enough to make a new record durable.</summary>
     public bool CanStoreRecord { get; init; }
@@ -159,16 +166,24 @@ public sealed record CopySet(ResourceSpec Spec, IReadOnlyList<DataCopy> Copies, 
         report.State == CopyState.Diverged
         || (Spec.Capabilities.MarksBranch && Record is { } record && report.State != CopyState.Empty && report.Branch != record.Branch);
 
+    /// <summary>Returns true if the data belongs to the branch that the current one continues, and may join it as it is.</summary>
+    internal bool MayJoinBranch(NodeId node, CopyReport report) =>
+        Spec.Capabilities.MarksBranch && report is { IsUsable: true, State: CopyState.Idle } && report.Branch == Record?.Origin?.Branch
+        && Heirs.Contains(node);
+
     public SyncState GetSyncState(DataCopy copy)
     {
         if (Record is not { } record || !Spec.Capabilities.KeepsInSyncSet) return SyncState.Unknown;
         if (!IsCurrent && Primary is null) return SyncState.Unknown;
         if (copy.Report is not { } report) return record.HasNode(copy.Node) ? SyncState.InSync : SyncState.Outdated;
         if (record.InSync.Contains(new CopyId(copy.Node, report.Identity))) return SyncState.InSync;
-        if (IsDiverged(report)) return SyncState.Diverged;
+        if (IsDiverged(report) && !MayJoinBranch(copy.Node, report)) return SyncState.Diverged;
         if (OpenPrimary is null || report.State is not (CopyState.Following or CopyState.Copying)) return SyncState.Outdated;
         return report.State == CopyState.Following && Replication.Async.Contains(copy.Node) ? SyncState.Async : SyncState.CatchingUp;
     }
+
+    /// <summary>Returns a node whose copy may be promoted if an operator states that the <see cref="Unheard"/> have stayed down.</summary>
+    public NodeId? FindCopyForStatement() => Copies.FirstOrDefault(copy => BranchRule.CheckStatement(this, copy.Node, Unheard) is null)?.Node;
 
     /// <summary>Returns the number of bytes by which a secondary is behind, or null if it does not replicate.</summary>
     public ulong? FindLag(NodeId node) =>

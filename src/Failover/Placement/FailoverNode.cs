@@ -105,8 +105,8 @@ public sealed class FailoverNode : IInlineReplicatedTable
     /// <summary>True while <see cref="AnnounceRestart"/> fails only because the keeper's inventory is expected at any moment.</summary>
     public bool IsAwaitingKeeper => _context.IsLive && _keeper.State != KeeperState.None && (!_keeper.IsKnown || _keeper.IsDisconnected);
 
-    /// <summary>True if absent nodes could be quorate without knowing of a restart, so that none can be acknowledged.</summary>
-    public bool CanAbsentNodesAct => _context.IsLive && Table.CanAbsentNodesAct;
+    /// <summary>True if absent nodes could take over without knowing of a restart, so that none can be acknowledged.</summary>
+    public bool CouldRestartBeIgnored => _context.IsLive && Table.CouldRestartBeIgnored;
 
     /// <summary>True if a daemon has announced a restart that is not over yet.</summary>
     public bool IsAnyDaemonRestarting => Table.RestartLeases.Keys.Any(Table.State.Nodes.IsRestarting);
@@ -131,6 +131,13 @@ public sealed class FailoverNode : IInlineReplicatedTable
 
     private Instant NextTableDeadline =>
         Min(Min(_reminders.Next, _rideThrough.NextDeadline), Min(Min(_fencing.NextDeadline, _vote.NextDeadline), _nextRetry));
+
+    /// <summary>Takes over what still holds of the previous daemon's knowledge. Call it before the first view.</summary>
+    public void Inherit(Inheritance inherited)
+    {
+        _shutdown.HasBeenQuorate = inherited.HasFlag(Inheritance.Quorum);
+        if (inherited.HasFlag(Inheritance.CurrentRecords)) Table.State.Catalog.CopyTable.AssumeCurrent();
+    }
 
     /// <summary>Supplies the resources from this node's reloaded configuration file.</summary>
     public void OnConfigurationRead(IReadOnlyList<ResourceSpec> resources, IFailoverEffects effects)
@@ -544,6 +551,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
             LeaseEnd = _rideThrough.LeaseEnd,
             GraceEnds = _rideThrough.GraceEnds.ToDictionary(),
             Rank = _context.Rank,
+            Inheritance = _shutdown.Inheritance,
             FencingTurns = _fencing.Turns.ToDictionary(),
         };
         _applied.Clear();

@@ -177,6 +177,9 @@ public sealed record FailoverState(
     /// <summary>When this node may first fence each absent node that must be fenced: after the grace, and in its turn.</summary>
     public IReadOnlyDictionary<NodeId, Instant> FencingTurns { get; init; } = ReadOnlyDictionary<NodeId, Instant>.Empty;
 
+    /// <summary>What the next daemon on this host may take over while this one's lease is valid.</summary>
+    public Inheritance Inheritance { get; init; }
+
     /// <summary>This node's rank in a tie, from its own knowledge.</summary>
     public NodeRank Rank { get; init; }
 

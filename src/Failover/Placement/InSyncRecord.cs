@@ -36,6 +36,9 @@ public sealed record InSyncRecord(
     /// <summary>An offset in the database's log that every in-sync copy has reached; 0 if none was recorded.</summary>
     public ulong LogOffset { get; init; }
 
+    /// <summary>The record that this branch continues on an operator's statement; null for any other branch.</summary>
+    public BranchOrigin? Origin { get; init; }
+
     public bool IsNewerThan(InSyncRecord? other) =>
         other is null || Branch > other.Branch || (Branch == other.Branch && Version.IsAfter(other.Version));
 
@@ -44,7 +47,7 @@ public sealed record InSyncRecord(
     public bool Equals(InSyncRecord? other) =>
         other is not null
         && (Branch, Version, RoleStart, WitnessGrant) == (other.Branch, other.Version, other.RoleStart, other.WitnessGrant)
-        && LogOffset == other.LogOffset
+        && (LogOffset, Origin) == (other.LogOffset, other.Origin)
         && InSync.SequenceEqual(other.InSync) && Authors.SequenceEqual(other.Authors) && Voters.SequenceEqual(other.Voters)
         && Attributes.SequenceEqual(other.Attributes);
 
@@ -60,7 +63,14 @@ public sealed record InSyncRecord(
             writer.WriteUInt64(copy.Identity);
         }
 
-        // A record always has voters, so a count of 0 announces the offset. Protocol version 4 records none.
+        // A record always has voters, so a count of 0 announces the offset, and an offset of 0 the origin.
+        if (Origin is not null)
+        {
+            writer.WriteUInt16(0);
+            writer.WriteUInt64(0);
+            Origin.Write(writer);
+        }
+
         if (LogOffset != 0)
         {
             writer.WriteUInt16(0);
@@ -81,20 +91,25 @@ public sealed record InSyncRecord(
         var branch = reader.ReadUInt64();
         var inSync = new CopyId[reader.ReadCount(sizeof(ushort) + sizeof(ulong))];
         for (var i = 0; i < inSync.Length; i++) inSync[i] = new CopyId(reader.ReadNodeId(), reader.ReadUInt64());
-        var count = reader.ReadCount(sizeof(ulong));
-        var logOffset = count == 0 ? reader.ReadUInt64() : 0;
+        var (count, logOffset) = ReadCountOrOffset(ref reader);
+        var origin = (count, logOffset) == (0, 0) ? BranchOrigin.Read(ref reader) : null;
+        if (origin is not null) (count, logOffset) = ReadCountOrOffset(ref reader);
         var voters = new RecordVoters[logOffset == 0 ? count : reader.ReadCount(sizeof(ulong))];
         for (var i = 0; i < voters.Length; i++) voters[i] = RecordVoters.Read(ref reader);
         if (voters.Length == 0) reader.MarkFailed();
         return new InSyncRecord(branch, inSync, reader.ReadNodeIds(), voters)
         {
             LogOffset = logOffset,
+            Origin = origin,
             Version = reader.ReadPosition(),
             RoleStart = reader.ReadUInt64(),
             WitnessGrant = WitnessGrantId.Read(ref reader),
             Attributes = NodeAttribute.ReadAll(ref reader),
         };
     }
+
+    private static (int Count, ulong Offset) ReadCountOrOffset(ref StateReader reader) =>
+        reader.ReadCount(sizeof(ulong)) is var count and > 0 ? (count, 0) : (0, reader.ReadUInt64());
 }
 
 /// <summary>The record that a member's own table had before a view.</summary>
@@ -102,6 +117,9 @@ public sealed record InSyncRecord(
 /// <param name="WasCurrent">In its last primary view, this run of the member's daemon knew that no newer record was durable.</param>
 internal sealed record RememberedRecord(string Name, InSyncRecord Record, bool Remembers, bool WasCurrent)
 {
+    /// <summary>The member was among the record's <see cref="Copies.RecordEntry.Heirs"/>.</summary>
+    public bool IsHeir { get; init; }
+
     public static void WriteAll(StateWriter writer, IReadOnlyList<RememberedRecord> records)
     {
         writer.WriteUInt16((ushort)records.Count);
@@ -111,6 +129,7 @@ internal sealed record RememberedRecord(string Name, InSyncRecord Record, bool R
             each.Record.Write(writer);
             writer.WriteBoolean(each.Remembers);
             writer.WriteBoolean(each.WasCurrent);
+            if (each.Record.Origin is not null) writer.WriteBoolean(each.IsHeir);
         }
     }
 
@@ -118,8 +137,14 @@ internal sealed record RememberedRecord(string Name, InSyncRecord Record, bool R
     {
         var records = new RememberedRecord[reader.ReadCount(4 * sizeof(ulong))];
         for (var i = 0; i < records.Length; i++)
-            records[i] = new RememberedRecord(
-                reader.ReadString(), InSyncRecord.Read(ref reader), reader.ReadBoolean(), reader.ReadBoolean());
+        {
+            var (name, record) = (reader.ReadString(), InSyncRecord.Read(ref reader));
+            records[i] = new RememberedRecord(name, record, reader.ReadBoolean(), reader.ReadBoolean())
+            {
+                IsHeir = record.Origin is not null && reader.ReadBoolean(),
+            };
+        }
+
         return records;
     }
 }

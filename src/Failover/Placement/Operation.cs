@@ -256,7 +256,11 @@ public abstract partial record Operation
     public sealed record WitnessHistory(WitnessGrantId LastGrantWithoutSender) : Operation;
 
     /// <summary>An operator begins a branch with the data on a node.</summary>
-    public sealed record Promote(string Name, NodeId Node, bool MayLoseWrites) : Operation;
+    public sealed record Promote(string Name, NodeId Node, bool MayLoseWrites) : Operation
+    {
+        /// <summary>The absent nodes of which the operator states that they have not run the resource without that node.</summary>
+        public IReadOnlyList<NodeId> StayedDown { get; init; } = [];
+    }
 
     /// <summary>The sender could not assign its copy to the requested branch.</summary>
     public sealed record ClaimFailed(string Name, ulong Branch) : Operation;

@@ -174,7 +174,7 @@ internal sealed class DaemonProcess
             StopRequested = from => _stopRequested.TrySetResult($"mbr cluster stop on {_currentConfiguration.GetDisplayName(from)}"),
         };
         var origin = source.FindOrigin(_startupConfiguration.FileContent, out _);   // the install loop reports any objection
-        await using var host = StartRing(keys, origin, incarnation, seed, state, observer, hostNames);
+        await using var host = StartRing(keys, origin, incarnation, seed, state, observer, hostNames, keeper.Predecessor);
         var resolving = hostNames.RunAsync(host);   // not a module: the ring needs its peers before the client API has started
         resolving.StopProcessOnFailure("host name resolution");
         var witness = WitnessSetup.CreateClientSupervisor(_currentConfiguration.Value, _self, incarnation, feed, host, _logger);
@@ -332,7 +332,7 @@ internal sealed class DaemonProcess
 
     private RingHost StartRing(
         IReadOnlyList<ClusterKey> keys, FileOrigin origin, IncarnationId incarnation, int seed, StateDirectory state, RingObserver observer,
-        HostNameMonitor hostNames)
+        HostNameMonitor hostNames, Predecessor predecessor)
     {
         var options = new RingHostOptions
         {
@@ -363,6 +363,7 @@ internal sealed class DaemonProcess
             Checkpoints = state.Checkpoints,
             AreCheckpointsDamaged = state.AreCheckpointsDamaged,
             DecisionRecorder = _decisions,
+            Predecessor = predecessor,
         };
         try
         {

@@ -142,6 +142,7 @@ internal sealed class RingObserver(
             : state;
         problems?.NotifyChanged();
         if (state.IsPrimary) keeper?.ConfirmedDown?.Save(state.Confirmed);
+        keeper?.Lease.PassOn(state.Inheritance);
         keeper?.Link.AnnounceAddressesIfNewEra(state);
         Metrics.Resources.OnStateChanged(state, _now);
     }

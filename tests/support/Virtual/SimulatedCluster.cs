@@ -306,9 +306,14 @@ public sealed partial class SimulatedCluster
         _scheduler.Push(new ScheduledEvent(at, tie, kind, node, generation, argument, datagram));
     }
 
-    internal MembershipNode CreateNode(SimulatedHost host, ulong ringSequence) =>
+    internal MembershipNode CreateNode(SimulatedHost host, ulong ringSequence, Predecessor predecessor) =>
         new(
-            CreateStartOptions(host, ringSequence) with { PersistedTables = host.TablesOnDisk, Checkpoints = host.CheckpointsOnDisk },
+            CreateStartOptions(host, ringSequence) with
+            {
+                PersistedTables = host.TablesOnDisk,
+                Checkpoints = host.CheckpointsOnDisk,
+                Predecessor = predecessor,
+            },
             _ciphers);
 
     /// <summary>Creates a node with the same configuration but a different cluster key, to simulate an intruder.</summary>

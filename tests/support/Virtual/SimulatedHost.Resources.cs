@@ -42,6 +42,7 @@ public sealed partial class SimulatedHost
     private SimulatedHandover? _handover;
     private IReadOnlyList<Absence> _storedConfirmations = [];   // survive a daemon restart, but not a reboot
     private bool _storesConfirmations;
+    private Inheritance _storedInheritance;   // likewise
     private IReadOnlyList<Absence> _recalledConfirmations = [];   // stored by the previous daemon run, and not yet repeated
 
     internal VirtualKeeper Keeper { get; }
@@ -371,21 +372,8 @@ public sealed partial class SimulatedHost
         node.SetKeeperCanSuspend(_world.Grace is not null);
         node.OnKeeperInventory(LocalTime, inventory, [], this);
         Keeper.RepeatReports();
-        RecallConfirmations(node);
-    }
-
-    /// <summary>Repeats what the previous daemon run knew of absent nodes, provided that its lease is still valid.</summary>
-    private void RecallConfirmations(MembershipNode node)
-    {
-        var recalled = _world.RecallsConfirmations && Keeper.HasLease ? _recalledConfirmations : [];
+        node.RecallConfirmations(LocalTime, _world.RecallsConfirmations ? _recalledConfirmations : [], Keeper.HasLease, this);
         _recalledConfirmations = [];
-        foreach (var absence in recalled)
-        {
-            Operation operation = absence.IsDeparture
-                ? new Operation.DepartureRecalled(absence.Node, absence.Id)
-                : new Operation.ConfirmAbsence(absence.Node, absence.Id, IsPermanent: false);
-            node.Operate(LocalTime, operation, this);
-        }
     }
 
     private void OnKeeperTimeout(int generation, int session)
@@ -511,7 +499,7 @@ public sealed partial class SimulatedHost
         _world.CommandDurabilityChecker?.OnResourcesChanged(this, state);
         if (state.IsPrimary && state.Position.Era != _lastSeenEra) _world.CommandDurabilityChecker?.CheckCommandsAreDurable(this, state);
         _lastSeenEra = state.Position.Era;
-        ReportedResources = state;
+        (ReportedResources, _storedInheritance) = (state, state.Inheritance);
         if (state.IsPrimary && _storesConfirmations) _storedConfirmations = state.Confirmed;
         _world.UnmanagedCopyChecker.OnResourcesChanged(this, state);
         TrackFencingNeed(state);

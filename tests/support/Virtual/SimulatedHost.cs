@@ -156,7 +156,7 @@ public sealed partial class SimulatedHost : INodeEffects, INodeObserver, IKeeper
             if (_world.KeeperTiming is not null) foreach (var program in LockClients) program.LosePower();
         }
 
-        if (_isWithoutPower) _storedConfirmations = [];
+        if (_isWithoutPower) (_storedConfirmations, _storedInheritance) = ([], Inheritance.None);
         if (_isWithoutPower || DaemonGeneration == 0) Unmanaged.StartEnabledServices();
         if (_isWithoutPower) (_isWithoutPower, PoweredOnAt) = (false, _world.Now);
         (_recalledConfirmations, _storedConfirmations, _storesConfirmations) = (_storedConfirmations, [], true);
@@ -177,7 +177,8 @@ public sealed partial class SimulatedHost : INodeEffects, INodeObserver, IKeeper
         Installer?.OnDaemonStarting(hasDisk);
         _recordedLease = null;
         var sequence = Disk.ReadHighestRingSequence();
-        Node = _world.CreateNode(this, sequence);
+        Node = _world.CreateNode(this, sequence, new Predecessor(_storedInheritance, Keeper.HasLease));
+        _storedInheritance = Inheritance.None;
         _world.WriteTraceLine(this, $"started incarnation {IncarnationId.ShortId:x16} after ring sequence {sequence:x}");
         Node.Start(LocalTime, this);
         DeliverFencingPlan(Node);

@@ -21,6 +21,9 @@ internal sealed class DiskAcknowledgements
     /// <summary>Returns true if absent nodes could be quorate without any member, alone or with the witness's votes.</summary>
     public static bool CanAbsentNodesAct(NodeEvidence nodes, QuorumState? quorum) => CanOthersAct([.. nodes.Members.Keys], quorum);
 
+    /// <summary>Returns true if the only other node that can be quorate starts nothing without proof that this one is down.</summary>
+    public static bool DoesPeerNeedProof(QuorumState? quorum) => quorum is { IsTwoNode: true, NodesQuorateAlone.Count: 2 };
+
     /// <summary>Asks the members to report when their disks have this position.</summary>
     public void Await(LogPosition position) => LastAwaited = position;
 
@@ -60,6 +63,7 @@ internal sealed class DiskAcknowledgements
     {
         if (!_restartLeases.TryGetValue(node, out var position)) return false;
         List<NodeId> informed = [.. nodes.Members.Keys.Where(member => HasStored(member, position))];
+        if (DoesPeerNeedProof(quorum)) return informed.Count == nodes.Members.Count;
         return informed.Contains(node) && !CanOthersAct(informed, quorum);
     }
 

@@ -28,8 +28,17 @@ internal sealed class CopyTable
     public RememberedRecord[] Remember(NodeId node) =>
     [
         .. Records.Select(
-            pair => new RememberedRecord(pair.Key, pair.Value.Record, !pair.Value.Forgetful.Contains(node), pair.Value.IsCurrent)),
+            pair => new RememberedRecord(pair.Key, pair.Value.Record, !pair.Value.Forgetful.Contains(node), pair.Value.IsCurrent)
+            {
+                IsHeir = pair.Value.Heirs.Contains(node),
+            }),
     ];
+
+    /// <summary>Marks the records from the disk as current, because they were for the previous daemon, whose lease has not ended.</summary>
+    public void AssumeCurrent()
+    {
+        foreach (var (name, entry) in Records.ToList()) Records[name] = entry with { IsCurrent = true };
+    }
 
     /// <summary>Replaces the records and the copies' reports by those that the members of a new view have reported.</summary>
     public void BeginView(LogPosition position, IReadOnlyList<ReportingMember> members)
@@ -60,7 +69,10 @@ internal sealed class CopyTable
 
     public void SetRecord(string name, InSyncRecord record, LogPosition position)
     {
-        Records[name] = new RecordEntry(record with { Version = position }, []) { IsCurrent = true, StoredFrom = position };
+        var heirs = record.Origin is null || !Records.TryGetValue(name, out var before) ? []
+            : before.Record.Branch == record.Branch ? before.Heirs
+            : [.. Reports.Keys.Except(before.Forgetful)];
+        Records[name] = new RecordEntry(record with { Version = position }, []) { IsCurrent = true, StoredFrom = position, Heirs = heirs };
         Requests.Remove(name);
     }
 
@@ -93,6 +105,7 @@ internal sealed class CopyTable
             writer.WriteString(name);
             entry.Record.Write(writer);
             writer.WriteNodeIds(entry.Forgetful);
+            if (entry.Record.Origin is not null) writer.WriteNodeIds(entry.Heirs);
         }
 
         if (isDurable) return;
@@ -103,6 +116,9 @@ internal sealed class CopyTable
             writer.WriteNodeId(request.Node);
             writer.WriteUInt64(request.Branch);
             writer.WriteNodeIds(request.Claimants);
+            if (writer.ProtocolVersion < ProtocolFeatures.StayedDown) continue;
+            writer.WriteBoolean(request.Origin is not null);
+            request.Origin?.Write(writer);
         }
 
         writer.WriteUInt64(LastTransition);
@@ -118,10 +134,20 @@ internal sealed class CopyTable
     {
         var table = new CopyTable();
         for (var left = reader.ReadCount(4 * sizeof(ulong)); left > 0; left--)
-            table.Records[reader.ReadString()] = new RecordEntry(InSyncRecord.Read(ref reader), reader.ReadNodeIds());
+        {
+            var (name, record) = (reader.ReadString(), InSyncRecord.Read(ref reader));
+            table.Records[name] = new RecordEntry(record, reader.ReadNodeIds()) { Heirs = record.Origin is null ? [] : reader.ReadNodeIds() };
+        }
+
         if (isDurable) return table;
         for (var left = reader.ReadCount(2 * sizeof(ulong)); left > 0; left--)
-            table.Requests[reader.ReadString()] = new BranchRequest(reader.ReadNodeId(), reader.ReadUInt64(), reader.ReadNodeIds());
+        {
+            table.Requests[reader.ReadString()] = new BranchRequest(reader.ReadNodeId(), reader.ReadUInt64(), reader.ReadNodeIds())
+            {
+                Origin = reader.ProtocolVersion >= ProtocolFeatures.StayedDown && reader.ReadBoolean() ? BranchOrigin.Read(ref reader) : null,
+            };
+        }
+
         table.LastTransition = reader.ReadUInt64();
         for (var left = reader.ReadCount(2 * sizeof(ulong)); left > 0; left--)
             table.Transitions[reader.ReadString()] = RoleTransition.Read(ref reader);

@@ -16,6 +16,12 @@ internal sealed record RecordEntry(InSyncRecord Record, IReadOnlyList<NodeId> Fo
     /// <summary>The position in this view that a disk must have reached in order to have the record.</summary>
     public LogPosition StoredFrom { get; init; }
 
+    /// <summary>
+    /// The members whose own record has agreed with the <see cref="InSyncRecord.Origin"/>, so that their data may join the branch. Stored
+    /// with the record, which replaces their own.
+    /// </summary>
+    public IReadOnlyList<NodeId> Heirs { get; init; } = [];
+
     /// <summary>Combines the members' records of one resource. The newest wins, whichever member has the newest table.</summary>
     public static RecordEntry Merge(
         IReadOnlyDictionary<NodeId, RememberedRecord> reports, IReadOnlyList<NodeId> members, LogPosition position)
@@ -25,7 +31,9 @@ internal sealed record RecordEntry(InSyncRecord Record, IReadOnlyList<NodeId> Fo
         NodeId[] forgetful =
             [.. members.Where(
                 node => reports.GetValueOrDefault(node) is not { Remembers: true } own || own.Record.Branch != newest.Branch)];
-        return new RecordEntry(newest, forgetful) { StoredFrom = position }
+        var heirs = members.Where(node => newest.Origin is { } origin && reports.GetValueOrDefault(node) is { } own
+            && (own.Record.Branch == newest.Branch ? own.IsHeir : own.Remembers && origin.Agrees(own.Record)));
+        return new RecordEntry(newest, forgetful) { StoredFrom = position, Heirs = [.. heirs] }
             .ConfirmIfCurrent(members, node => reports[node].WasCurrent, wasInEveryGrant: false);
     }
 

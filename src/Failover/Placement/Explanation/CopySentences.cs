@@ -49,7 +49,7 @@ internal static class CopySentences
     };
 
     /// <summary>Explains why no copy can be promoted, if the data is the reason. Returns null otherwise.</summary>
-    public static (CodedSentence Reason, bool NeedsOperator)? DescribeMissingPrimary(CopySet set)
+    public static (CodedSentence Reason, bool NeedsOperator)? DescribeMissingPrimary(CopySet set, IReadOnlyList<Obstacle> obstacles)
     {
         var name = set.Spec.Name;
         if (!set.Spec.Capabilities.KeepsInSyncSet) return null;
@@ -63,10 +63,13 @@ internal static class CopySentences
             return (new(
                 ReasonCodes.RecordMayBeStale,
                 $"{WaitSentences.ListNodes(set.Unheard)} may have acknowledged writes alone, and is absent or has lost its state directory; "
-                + $"a copy is promoted when that node returns with its state; {force}"), true);
+                + $"a copy is promoted when that node returns with its state; {DescribeStatement(set)}{force}"), true);
         var present = set.Copies.Where(copy => copy.IsReachable && record.HasNode(copy.Node)).ToList();
         if (present.Exists(copy => set.FindObstacle(copy.Node) is null)) return null;
-        if (present.Find(static copy => copy.Report is null) is { } starting)
+        var notStarting = present.FindAll(copy => obstacles.Any(each => (each.Node, each.Kind) == (copy.Node, ObstacleKind.Standby)));
+        if (present.Count > 0 && notStarting.Count == present.Count)
+            return (new(ReasonCodes.CopyNotExamined, $"the in-sync copy is on node {present[0].Node}, which is in standby"), true);
+        if (present.Except(notStarting).FirstOrDefault(static copy => copy.Report is null) is { } starting)
             return (new(
                 ReasonCodes.CopyNotExamined, $"it waits for the in-sync copy on node {starting.Node}, which is not running"), false);
         if (present.Find(CannotBeChecked) is { Report.Detail: var error } silent)
@@ -85,6 +88,11 @@ internal static class CopySentences
             copy.Report is { Position: null } report && report.Conditions.HasFlag(CopyConditions.NeedsAttention)
             && set.FindObstacle(copy.Node) == PromotionObstacle.Recovering;
     }
+
+    private static NodeText DescribeStatement(CopySet set) =>
+        set.FindCopyForStatement() is { } node
+            ? (NodeText)$"if it has not run without node {node}, use mbr resource promote {set.Spec.Name} NODE --stayed-down ABSENT; "
+            : "";
 
     /// <summary>Explains why the primary acknowledges no writes.</summary>
     public static CodedSentence DescribeBlockedWrites(CopySet set)

@@ -190,7 +190,8 @@ internal sealed class InstanceStatusBuilder(
         }
 
         var transition = catalog.CopyTable.Transitions.GetValueOrDefault(entry.Spec.ConfiguredName);
-        if (wish.Target is null && copySet is not null && CopySentences.DescribeMissingPrimary(copySet) is var (cause, isStuck))
+        if (wish.Target is null && copySet is not null
+            && CopySentences.DescribeMissingPrimary(copySet, wish.Obstacles) is var (cause, isStuck))
             return new Finding(ResourceState.Blocked, null, cause, isStuck);
         if (wish.Target is not { } target)
         {

@@ -38,6 +38,9 @@ internal sealed class NodePowerRecord
     /// <summary>The timeout of the node's watchdog in milliseconds; 0 if none is known.</summary>
     public uint Watchdog { get; set; }
 
+    /// <summary>The position at which the timeout last changed within this view, or null. Not serialized.</summary>
+    public LogPosition? WatchdogChangedAt { get; set; }
+
     /// <summary>All leases of the absent node have expired, so whatever it failed to stop keeps its watchdog from being fed.</summary>
     public bool IsClear { get; set; }
 
@@ -99,7 +102,11 @@ internal sealed class FencingRecords
         return Read(ref reader);
     }
 
-    /// <summary>Writes the records. The disk gets no watchdog, because a node may have another one after a restart of all nodes.</summary>
+    /// <summary>Writes the records.</summary>
+    /// <remarks>
+    /// A node may have another watchdog after its next boot. A stored timeout is still the one under which the stored grants were carried
+    /// out, because no exclusive resource starts before a new timeout is durable, and a keeper changes none while it runs one.
+    /// </remarks>
     public void Write(StateWriter writer, bool isDurable)
     {
         writer.WriteBoolean(FenceOperation is not null);
@@ -119,7 +126,7 @@ internal sealed class FencingRecords
         foreach (var (node, record) in known)
         {
             writer.WriteNodeId(node);
-            writer.WriteUInt32(isDurable ? 0 : record.Watchdog);
+            writer.WriteUInt32(isDurable && writer.ProtocolVersion < ProtocolFeatures.StoredWatchdogs ? 0 : record.Watchdog);
             writer.WriteBoolean(!isDurable && record.IsClear);
             writer.WriteBoolean(record.HasLeftCleanly);
             writer.WriteBoolean(record.IsWantedOff);

@@ -1,5 +1,6 @@
 using Membership.Failover.Activity;
 using Membership.Links;
+using Membership.Quorum;
 
 namespace Membership.Failover.Fencing;
 
@@ -26,7 +27,7 @@ internal readonly struct FencingSteps(FencingState state, ActivityTable activity
             case Operation.LocksWaiting: state.LockWaiters.Remove(sender); break;
             case Operation.FencingRequests { Requests.Count: 0 }: state.Requests.Remove(sender); break;
             case Operation.FencingRequests reported: state.Requests[sender] = reported.Requests; break;
-            case Operation.WatchdogChanged watchdog: Records.GetOrAdd(sender).Watchdog = watchdog.Milliseconds; break;
+            case Operation.WatchdogChanged watchdog: ChangeWatchdog(Records.GetOrAdd(sender), watchdog.Milliseconds); break;
             case Operation.FenceDecided decided: Decide(sender, decided); break;
             case Operation.FenceFinished finished when open?.DecidedAt == finished.DecidedAt && open.Executor == sender:
                 Finish(open, finished);
@@ -61,7 +62,7 @@ internal readonly struct FencingSteps(FencingState state, ActivityTable activity
 
             // Until the keeper has answered a new daemon, it goes on feeding the watchdog that it had.
             if (report.Keeper != KeeperState.Starting) record.Watchdog = report.Watchdog;
-            (record.IsClear, record.IsBooting) = (false, false);
+            (record.IsClear, record.IsBooting, record.WatchdogChangedAt) = (false, false, null);
             record.HasLeftCleanly &= Nodes.Departures.ContainsKey(node);
             if (!record.HasLeftCleanly) record.LeftBehind = null;
             if (record.Incarnation != incarnation) (record.IsWantedOff, record.IsPowerOnPending, record.Incarnation) = (false, false, 0);
@@ -95,6 +96,16 @@ internal readonly struct FencingSteps(FencingState state, ActivityTable activity
             where instance.FindGrant(node) is not null || instance.Doubts.Any(doubt => doubt.Node == node)
             select instance.Name;
         record.LeftBehind = record.HasLeftCleanly && (Nodes.IsAnswering(node) || Nodes.RunsNoResources(node)) ? [.. leftBehind] : null;
+    }
+
+    /// <summary>A grant may be on the disks already, together with the earlier timeout.</summary>
+    private void ChangeWatchdog(NodePowerRecord record, uint milliseconds)
+    {
+        if (record.Watchdog == milliseconds) return;
+        record.Watchdog = milliseconds;
+        if (activity.ProtocolVersion < ProtocolFeatures.StoredWatchdogs) return;
+        record.WatchdogChangedAt = activity.Position;
+        activity.Disks.Await(activity.Position);
     }
 
     /// <summary>

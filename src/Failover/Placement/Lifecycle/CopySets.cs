@@ -29,6 +29,7 @@ internal static class CopySets
             Unheard = entry is { IsCurrent: false }
                 ? [.. entry.Record.Authors.Where(node => !nodes.IsMember(node) || entry.Forgetful.Contains(node))]
                 : [],
+            Heirs = entry?.Heirs ?? [],
             CanStoreRecord = entry is not null && quorum is not null && RecordDurability.CanStore(nodes, quorum, entry.Record.Voters),
         };
     }
@@ -59,6 +60,11 @@ internal static class CopySets
                 if (!MayReplaceRecord(set, sender, proposal.Record)) break;
                 table.SetRecord(proposal.Name, proposal.Record, catalog.Activity.Position);
                 catalog.Activity.Disks.Await(catalog.Activity.Position);
+                break;
+            case Operation.Promote { StayedDown.Count: > 0 } stated when Describe(catalog, catalog.Find(stated.Name)) is { } set:
+                if (catalog.Activity.ProtocolVersion >= ProtocolFeatures.StayedDown
+                    && BranchRule.CheckStatement(set, stated.Node, stated.StayedDown) is null)
+                    table.Requests[stated.Name] = BranchRule.CreateContinuation(set, stated.Node, CreateSalt(catalog.Activity, sender));
                 break;
             case Operation.Promote promote when Describe(catalog, catalog.Find(promote.Name)) is { } set:
                 if (BranchRule.CheckPromotion(set, promote.Node, promote.MayLoseWrites) is null)

@@ -93,7 +93,7 @@ internal sealed class FencingCoordinator(LocalContext context, KeeperTracker kee
     public void Settle(Instant now, IFailoverEffects effects)
     {
         UpdateTrackers(now);
-        NextDeadline = Instant.Never;
+        NextDeadline = _trackers.Count > 0 && now < _permissions.StartupGraceEnd ? _permissions.StartupGraceEnd : Instant.Never;
         var hasKeeperReturned = keeper.AcceptsCommands && !_hadKeeper;
         _hadKeeper = keeper.AcceptsCommands;
         foreach (var tracker in _trackers.Values)

@@ -6,18 +6,21 @@ namespace Membership.Failover.Local;
 
 /// <summary>Decides whether and when this node may power off another.</summary>
 /// <remarks>
-/// A node that started behind a partition does not fence. Otherwise each fenced node would boot and fence the healthy owner, forever. The
-/// nodes of a pair in two-node mode take turns (<see cref="FencingTurn"/>).
+/// In two-node mode, a node that started behind a partition does not fence. Otherwise each fenced node would boot and fence the healthy
+/// owner, forever. The nodes of such a pair take turns (<see cref="FencingTurn"/>).
 /// </remarks>
 internal sealed class FencingPermissions(LocalContext context)
 {
-    /// <summary>A majority may fence a node that it has never met after this time, which lets a booting node join first.</summary>
+    /// <summary>After this time a node may fence one that it has never met, which lets a booting node join first.</summary>
     private static readonly TimeSpan StartupGrace = TimeSpan.FromMinutes(2);
 
     private readonly HashSet<NodeId> _met = [];   // in a view, by this daemon run
     private readonly PartitionTimes _partitions = new();
     private readonly Dictionary<NodeId, PairRanks> _agreedRanks = [];   // by peer
     private Instant? _startedAt;
+
+    /// <summary>The time from which this node may fence nodes that it has never met.</summary>
+    public Instant StartupGraceEnd => _startedAt is { } start ? start + StartupGrace : Instant.Never;
 
     public void OnView() => _met.UnionWith(context.Table.Members);
 
@@ -36,7 +39,7 @@ internal sealed class FencingPermissions(LocalContext context)
     }
 
     public bool MayFence(Instant now, NodeId node) =>
-        !IsSpared(node) && (_met.Contains(node) || (HasMajority() && now >= _startedAt + StartupGrace));
+        !IsSpared(node) && (_met.Contains(node) || (CannotFenceBack(node) && now >= StartupGraceEnd));
 
     /// <summary>
     /// Returns true for a healthy member whose release is too old. The table counts it as absent, but only an operator's command fences it
@@ -80,6 +83,10 @@ internal sealed class FencingPermissions(LocalContext context)
 
     private int GetTurnNumber(NodeId peer) =>
         context.Table.Fencing.GetTurnOfPair(context.Self, peer, _agreedRanks.GetValueOrDefault(peer), context.Rank);
+
+    /// <summary>Returns true if the node would have no quorum after its boot, so that no loop of fencing can begin.</summary>
+    private bool CannotFenceBack(NodeId node) =>
+        HasMajority() || (context.Table.Quorum is { IsQuorate: true } quorum && !quorum.NodesQuorateAlone.Contains(node));
 
     private bool HasMajority()
     {

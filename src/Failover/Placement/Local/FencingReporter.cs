@@ -1,3 +1,5 @@
+using Membership.Failover.Fencing;
+
 namespace Membership.Failover.Local;
 
 /// <summary>Tells the members about this node's fence devices, its watchdog and its waiting locks.</summary>
@@ -15,11 +17,15 @@ internal sealed class FencingReporter(LocalContext context, KeeperTracker keeper
     public bool AreLocksWaiting { get; private set; }
 
     /// <summary>
-    /// False while the members rely on a watchdog that is not armed or has a longer timeout than they believe. No exclusive resource may
-    /// start here in that time.
+    /// False while the members, or their disks, rely on a watchdog that is not armed or has a longer timeout than they believe. No
+    /// exclusive resource may start here in that time.
     /// </summary>
     public bool IsWatchdogKnown =>
-        context.Table.Fencing.Records.Find(context.Self) is not { Watchdog: > 0 and var known } || (Watchdog > 0 && Watchdog <= known);
+        DoMembersKnowWatchdog && (OwnRecord?.WatchdogChangedAt is not { } changedAt || context.Table.IsDurable(context.Self, changedAt));
+
+    private bool DoMembersKnowWatchdog => OwnRecord is not { Watchdog: > 0 and var known } || (Watchdog > 0 && Watchdog <= known);
+
+    private NodePowerRecord? OwnRecord => context.Table.Fencing.Records.Find(context.Self);
 
     public void OnWatchdog(TimeSpan timeout)
     {
@@ -43,7 +49,7 @@ internal sealed class FencingReporter(LocalContext context, KeeperTracker keeper
         if (!context.IsLive) return;
 
         // An earlier daemon on this host may have reported a different watchdog.
-        _owesStatus |= keeper.State == KeeperState.Answering && !_isWatchdogReported && !IsWatchdogKnown;
+        _owesStatus |= keeper.State == KeeperState.Answering && !_isWatchdogReported && !DoMembersKnowWatchdog;
         if (_owesCapabilities) effects.Submit(new Operation.FenceCapabilities(capabilities));
         if (_owesStatus)
         {

@@ -48,8 +48,8 @@ internal sealed class LocalCopy
         }
         else if (request.Node == _self && request.Claimants.All(node => set.FindCopy(node)?.Report?.Branch == request.Branch))
         {
-            _writer.Propose(
-                new InSyncRecord(request.Branch, [new(_self, Status.Report.Identity)], [_self], [_writer.CurrentVoters]), effects);
+            var first = new InSyncRecord(request.Branch, [new(_self, Status.Report.Identity)], [_self], [_writer.CurrentVoters]);
+            _writer.Propose(first with { Origin = request.Origin }, effects);
         }
     }
 
@@ -60,6 +60,8 @@ internal sealed class LocalCopy
         IsRebuildDue = false;
         if (permission != FollowPermission.Rebuild)
         {
+            var claim = new CopyOrder.Claim(record.Branch);
+            if (set.MayJoinBranch(_self, Status.Report) && Channel.IsIdle && Channel.LastOrder != claim) Channel.Send(claim, effects);
             if (set.IsDiverged(Status.Report)) return;
 
             // A copy from an earlier primary may take hours, so it is not waited for.

@@ -28,6 +28,15 @@ internal sealed class ShutdownCoordinator(LocalContext context, KeeperTracker ke
     /// <summary>The resources that a restart without a restart lease leaves to the grace; null unless such a restart has begun.</summary>
     public HashSet<string>? LeftToGrace => _restartsWithinGrace ? ListLeftToGrace() : null;
 
+    /// <summary>This daemon, or one that it continues, has been in a primary view.</summary>
+    public bool HasBeenQuorate { get; set; }
+
+    /// <summary>A daemon that leaves passes nothing on, because the others then act without proof that its host is off.</summary>
+    public Inheritance Inheritance =>
+        !HasBeenQuorate || IsLeaving || context.IsDeparting ? Inheritance.None
+        : context.Table.IsAnyRecordInDoubt ? Inheritance.Quorum
+        : Inheritance.Quorum | Inheritance.CurrentRecords;
+
     public bool HasDeparted => _stage == DepartureStage.Complete;
 
     /// <summary>The time at which the departure stops waiting for its final probe.</summary>
@@ -42,7 +51,7 @@ internal sealed class ShutdownCoordinator(LocalContext context, KeeperTracker ke
     public bool AnnounceRestart(TimeSpan? time, IFailoverEffects effects)
     {
         if (!context.IsLive || !keeper.IsKnown || keeper.IsDisconnected) return false;
-        if (context.Table.CanAbsentNodesAct) return false;
+        if (time is null ? context.Table.CanAbsentNodesAct : context.Table.CouldRestartBeIgnored) return false;
         effects.Submit(new Operation.RestartAnnounced((uint)(time?.TotalMilliseconds ?? 0)));
         return true;
     }
@@ -136,7 +145,7 @@ internal sealed class ShutdownCoordinator(LocalContext context, KeeperTracker ke
 
     public void OnView()
     {
-        _endedIncarnation = 0;
+        (_endedIncarnation, HasBeenQuorate) = (0, true);
         if (_stage == DepartureStage.AppliedInTransitionalView) _stage = DepartureStage.Complete;
     }
 }

@@ -62,6 +62,9 @@ internal sealed class ResourceTable(TableState state, Dictionary<ulong, IReadOnl
     /// <summary>True if absent nodes could be quorate without any member.</summary>
     public bool CanAbsentNodesAct => DiskAcknowledgements.CanAbsentNodesAct(Nodes, Quorum);
 
+    /// <summary>True if absent nodes could start the resources of a member during its restart lease.</summary>
+    public bool CouldRestartBeIgnored => CanAbsentNodesAct && !DiskAcknowledgements.DoesPeerNeedProof(Quorum);
+
     /// <summary>The nodes whose resources keep running without a daemon.</summary>
     public IReadOnlyDictionary<NodeId, RestartLease> RestartLeases => Nodes.RestartLeases;
 

@@ -15,22 +15,37 @@ internal static class CopyCommands
         {
             Description = "Promote the copy although it may lack acknowledged writes. Writes that only other copies have are given up.",
         };
-        return CreateCommand(
-            host, "promote", "Choose the first primary of a resource with replicated data, and wait until it accepts writes.", [loseWrites],
+        var stayedDown = new Option<string[]>("--stayed-down")
+        {
+            Description = "State that this absent node has not run the resource since it was last with NODE. If that is false, its copy "
+                + "counts as diverged when it returns. Repeat the option for each node.",
+            HelpName = "ABSENT",
+        };
+        var command = CreateCommand(
+            host, "promote", "Choose the primary of a resource with replicated data, and wait until it accepts writes.",
+            [stayedDown, loseWrites],
             async (request, token) =>
             {
                 var (name, node, resources) = (request.Name, request.Node, request.Daemon.Resources);
                 var mayLoseWrites = request.Parse.GetValue(loseWrites);
+                uint[] absent =
+                    [.. (request.Parse.GetValue(stayedDown) ?? []).Select(each => ResourceTableReader.FindNode(request.Table, each).Node)];
                 request = request with { Table = await request.Waiter.WaitForStartingCopiesAsync(request.Table, name, token) };
                 if (mayLoseWrites) await ShowCopiesAsync(host, request);
                 var change = await request.Context.WithinTimeoutAsync(
                     "promoting the copy",
-                    limit => mayLoseWrites
-                        ? resources.PromoteLosingWritesAsync(name, node.Node, limit)
+                    limit => mayLoseWrites ? resources.PromoteLosingWritesAsync(name, node.Node, limit)
+                        : absent.Length > 0 ? resources.PromoteWithoutAsync(name, node.Node, absent, limit)
                         : resources.PromoteAsync(name, node.Node, limit),
                     token);
                 return await request.Waiter.WaitForPromotionAsync(request.Table, change, $"{name}@{node.Name}", token);
             });
+        command.Validators.Add(result =>
+        {
+            if (result.GetResult(stayedDown) is not null && result.GetValue(loseWrites))
+                result.AddError("--stayed-down states that no write is lost, so it excludes --lose-writes.");
+        });
+        return command;
     }
 
     /// <summary>Builds <c>resource rebuild</c>.</summary>

@@ -24,15 +24,22 @@ public sealed class CopyCommandChecks(Func<NodeId, string> getNodeName)
     /// <exception cref="RpcException">The promotion is not allowed.</exception>
     public void CheckPromotion(ResourceStatus role, NodeId node, bool mayLoseWrites)
     {
-        var (set, name) = (RequireRoles(role), role.Spec.Name);
-        if (role.IsHeld || role.IsStopped)
-            throw Refuse(
-                role.IsHeld ? "RESOURCE_HELD" : "RESOURCE_STOPPED", name,
-                $"{name} is {(role.IsHeld ? "on hold" : "stopped")}. Run `mbr resource {(role.IsHeld ? "release" : "start")} {name}` first.");
+        var (set, name) = (RequireManaged(role), role.Spec.Name);
         if (set.Replication.Async.Contains(node) && !mayLoseWrites)
             throw Refuse("PROMOTION_REFUSED", name, $"the copy on {getNodeName(node)} is listed under async. Promote another copy.");
         if (BranchRule.CheckPromotion(set, node, mayLoseWrites) is { } refusal)
             throw Refuse("PROMOTION_REFUSED", name, $"{name} cannot be promoted on {getNodeName(node)}: {Describe(set, node, refusal)}.");
+    }
+
+    /// <exception cref="RpcException">The statement that these nodes have stayed down does not allow the promotion.</exception>
+    public void CheckStatement(ResourceStatus role, NodeId node, IReadOnlyList<NodeId> stayedDown, uint protocolVersion)
+    {
+        var (set, name) = (RequireManaged(role), role.Spec.Name);
+        var cause = BranchRule.CheckStatement(set, node, stayedDown) is { } refusal ? Describe(set, node, refusal)
+            : protocolVersion < ProtocolFeatures.StayedDown
+                ? $"--stayed-down needs cluster protocol version {ProtocolFeatures.StayedDown}, and not all nodes have been upgraded"
+            : null;
+        if (cause is not null) throw Refuse("PROMOTION_REFUSED", name, $"{name} cannot be promoted on {getNodeName(node)}: {cause}.");
     }
 
     /// <exception cref="RpcException">The copy must not be overwritten now.</exception>
@@ -75,6 +82,16 @@ public sealed class CopyCommandChecks(Func<NodeId, string> getNodeName)
         }
     }
 
+    private static CopySet RequireManaged(ResourceStatus role)
+    {
+        var (set, name) = (RequireRoles(role), role.Spec.Name);
+        if (role.IsHeld || role.IsStopped)
+            throw Refuse(
+                role.IsHeld ? "RESOURCE_HELD" : "RESOURCE_STOPPED", name,
+                $"{name} is {(role.IsHeld ? "on hold" : "stopped")}. Run `mbr resource {(role.IsHeld ? "release" : "start")} {name}` first.");
+        return set;
+    }
+
     private string Describe(CopySet set, NodeId chosen, BranchRefusal refusal)
     {
         var (name, node) = (set.Spec.Name, getNodeName(refusal.Node));
@@ -87,6 +104,9 @@ public sealed class CopyCommandChecks(Func<NodeId, string> getNodeName)
             BranchRefusalKind.IsPrimary when refusal.Node == chosen => $"{node} is the primary",
             BranchRefusalKind.IsPrimary => $"{node} is the primary. Use `mbr resource move {name} {getNodeName(chosen)}`",
             BranchRefusalKind.HasHistory when set.Primary is not null => "it is the primary already",
+            BranchRefusalKind.HasHistory when BranchRule.CheckStatement(set, chosen, set.Unheard) is null =>
+                $"an absent node may have acknowledged writes alone. If none has run {name} since it was last with {getNodeName(chosen)}, "
+                + $"add {string.Join(' ', set.Unheard.Select(each => $"--stayed-down {getNodeName(each)}"))}. {force}",
             BranchRefusalKind.HasHistory =>
                 $"it has been promoted before, so another copy may have acknowledged writes that this one lacks ({ListPositions(set)}). {force}",
             BranchRefusalKind.MayBeAhead =>
@@ -95,6 +115,10 @@ public sealed class CopyCommandChecks(Func<NodeId, string> getNodeName)
             BranchRefusalKind.NoPrimary => $"there is no primary to copy from. See `mbr why {name}`",
             BranchRefusalKind.IsInSync => "the copy is in sync",
             BranchRefusalKind.AgentDecides => "its OCF agent chooses the primary and copies the data. Use `mbr resource move`",
+            BranchRefusalKind.NothingToState => $"it waits for no absent node's record, so omit --stayed-down. See `mbr why {name}`",
+            BranchRefusalKind.NotStated => $"{node} may have run it too. If it has not, add --stayed-down {node}",
+            BranchRefusalKind.IsForgetful => $"{node} has lost its state directory, so it cannot confirm the statement. {force}",
+            BranchRefusalKind.NotInSync => $"the copy was not in sync, or is behind the recorded position. {force}",
             _ => throw new UnreachableException($"refusal {refusal.Kind}"),
         };
     }

@@ -26,7 +26,8 @@ internal static class MbrCommandFormatter
             $"resource start {Escape(start.Name)}"
             + string.Concat(start.Nodes.Distinct().Take(ListedNodesMax).Select(node => $" --without {nameOf(node)}")),
         ConfirmResourceStoppedRequest stop => $"resource confirm-stopped {Escape(stop.Name)} {nameOf(stop.Node)}",
-        PromoteCopyRequest copy => $"resource promote {Escape(copy.Name)} {nameOf(copy.Node)}{(copy.LoseWrites ? " --lose-writes" : "")}",
+        PromoteCopyRequest copy => $"resource promote {Escape(copy.Name)} {nameOf(copy.Node)}{(copy.LoseWrites ? " --lose-writes" : "")}"
+            + string.Concat(copy.StayedDown.Select(node => $" --stayed-down {nameOf(node)}")),
         RebuildCopyRequest copy => $"resource rebuild {Escape(copy.Name)} {nameOf(copy.Node)}",
         SetBalancerServerRequest server => FindBalancerCommand(server, $"{Escape(server.Name)} {Escape(server.Server)}"),
         SetNodeStandbyRequest node => $"node {(node.Standby ? "standby" : "online")} {nameOf(node.Node)}",

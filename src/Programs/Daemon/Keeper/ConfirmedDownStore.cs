@@ -46,10 +46,14 @@ internal sealed class ConfirmedDownStore : IDisposable
         _page = _file.CreateViewAccessor(0, PageBytes);
         var storedIdentity = new byte[bootIdentity.Length];
         _page.ReadArray(BootIdentityOffset, storedIdentity, 0, storedIdentity.Length);
-        if (storedIdentity.SequenceEqual(bootIdentity)) RecoveredConfirmations = Read();
+        IsFromSameBoot = storedIdentity.SequenceEqual(bootIdentity);
+        if (IsFromSameBoot) RecoveredConfirmations = Read();
         Write([]);
         _page.WriteArray(BootIdentityOffset, bootIdentity, 0, bootIdentity.Length);
     }
+
+    /// <summary>True if the previous daemon ran during the current boot of this host.</summary>
+    public bool IsFromSameBoot { get; }
 
     /// <summary>The confirmations that an earlier daemon run stored during the current boot of this host.</summary>
     public IReadOnlyList<Absence> RecoveredConfirmations { get; } = [];

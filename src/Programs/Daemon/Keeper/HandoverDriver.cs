@@ -82,12 +82,13 @@ internal sealed class HandoverDriver(string node, RingHost host, LocalKeeper kee
 
     /// <summary>
     /// If no daemon follows, exclusive resources would be down until this node returns, and in two-node mode the other node would fence it
-    /// or wait for it.
+    /// or wait for it. The last node of a pair would only lose the orderly stop of its resources.
     /// </summary>
     private static bool IsWrongGuessHarmless(MembershipNode local, ClusterConfiguration configuration) =>
         !local.HoldsExclusiveResource
         && (configuration.Quorum.Mode != QuorumMode.TwoNode
-            || !(local.HoldsNoResources || configuration.Nodes.Any(static each => each.FencingLevels.Count > 0)));
+            || (local is { HoldsNoResources: false, View.Members.Count: > 1 }
+                && configuration.Nodes.All(static each => each.FencingLevels.Count == 0)));
 
     private async Task RunAsync(Func<MembershipNode, ShutdownKind> getKind, IReadOnlyList<ResourceSpec> resources)
     {

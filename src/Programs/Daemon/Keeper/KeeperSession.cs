@@ -416,14 +416,9 @@ internal sealed class KeeperSession(
         watchdog.ReportTimeout(loop);
         var runs = holding.Resources.Select(run => run.CoveredAtNs is { } at ? run with { CoveredAtNs = ToNodeTime(loop, at) } : run);
         loop.Node.OnKeeperInventory(loop.Now, [.. runs], keeper.Link.Consumers?.HeldResources ?? [], loop);
-        foreach (var confirmation in keeper.TakeRecoveredConfirmations())
-            loop.Node.Operate(loop.Now, ToOperation(confirmation), loop);
+        loop.Node.RecallConfirmations(loop.Now, keeper.TakeRecoveredConfirmations(), keeper.Lease.IsValid, loop);
         _firstReport.TrySetResult();
     }
 
     private static long ToNodeTime(RingLoop loop, long monotonicNs) => loop.Clock.ToInstant(monotonicNs).Nanoseconds;
-
-    private static Operation ToOperation(Absence recovered) => recovered.IsDeparture
-        ? new Operation.DepartureRecalled(recovered.Node, recovered.Id)
-        : new Operation.ConfirmAbsence(recovered.Node, recovered.Id, false);
 }

@@ -1,4 +1,5 @@
 using Membership.Failover;
+using Membership.Node;
 
 namespace Membership.Daemon.Keeper;
 
@@ -6,17 +7,22 @@ namespace Membership.Daemon.Keeper;
 /// <remarks>Other modules get only the part that they need.</remarks>
 internal sealed class LocalKeeper : IDisposable
 {
-    private bool _mayRecoverConfirmations;
+    private IReadOnlyList<Absence> _recoveredConfirmations = [];
 
     /// <param name="files">Null if the daemon needs no keeper at its start.</param>
     public LocalKeeper(KeeperFiles? files)
     {
         (Status, Link) = (new KeeperStatus(Lease), new KeeperLink(Lease, Commands, FenceTasks));
-        if (files is not null) Attach(files);
 
         // If the files are opened later, a node that they record as down may have been a member while no store was open to record that.
-        _mayRecoverConfirmations = files is not null;
+        if (files is null) return;
+        var stored = Attach(files);
+        Predecessor = new Predecessor(files.ConfirmedDown.IsFromSameBoot ? stored : Inheritance.None, Lease.IsValid);
+        _recoveredConfirmations = files.ConfirmedDown.RecoveredConfirmations;
     }
+
+    /// <summary>What the previous daemon had left when this one started.</summary>
+    public Predecessor Predecessor { get; }
 
     public KeeperLease Lease { get; } = new();
 
@@ -36,20 +42,18 @@ internal sealed class LocalKeeper : IDisposable
     public ConfirmedDownStore? ConfirmedDown { get; private set; }
 
     /// <summary>Takes the keeper's files. After the start, this is called on the ring thread.</summary>
-    public void Attach(KeeperFiles files)
+    /// <returns>What the previous daemon has passed on in them.</returns>
+    public Inheritance Attach(KeeperFiles files)
     {
         (Link.Consumers, ConfirmedDown) = (files.Consumers, files.ConfirmedDown);
-        Lease.Attach(files.Lease);
+        return Lease.Attach(files.Lease);
     }
 
-    /// <summary>
-    /// Returns the previous daemon's confirm-down entries, but only on the first call and only if its lease is still valid. Called on the
-    /// ring thread.
-    /// </summary>
+    /// <summary>Returns the previous daemon's confirm-down entries, but only on the first call. Called on the ring thread.</summary>
     public IReadOnlyList<Absence> TakeRecoveredConfirmations()
     {
-        (var mayRecover, _mayRecoverConfirmations) = (_mayRecoverConfirmations, false);
-        return mayRecover && Lease.IsValid ? ConfirmedDown?.RecoveredConfirmations ?? [] : [];
+        (var recovered, _recoveredConfirmations) = (_recoveredConfirmations, []);
+        return recovered;
     }
 
     /// <summary>Leaves the next daemon no confirm-down entries, so the operator must confirm again. Called on the ring thread.</summary>

@@ -33,7 +33,12 @@ internal static class BlockedResourceProblems
                 problem,
                 $"No member has room for {name}. Bring an absent node back, stop a resource that needs the same capacity, or raise has:.",
                 $"mbr why {name}");
-        if (root.LostWith is { } lost) return AdviseOnLostNode(facts, name, lost, problem);
+        if (root is { Code: ReasonCodes.RecordMayBeStale, CopySet: { } set } && set.FindCopyForStatement() is { } copy)
+            return AdviseOnUnheardNodes(facts, set, facts.NameOf(copy), problem);
+
+        // Nothing is fenced for a resource that no member may run.
+        if (root.LostWith is { } lost)
+            return (root.Wanted is null ? FindStandbyAdvice(facts, root, problem) : null) ?? AdviseOnLostNode(facts, name, lost, problem);
         var own = root.State == ResourceState.Failed ? ResourceProblems.CreateFailedProblem(facts, root)
             : root.Code == ReasonCodes.Unmanaged ? ResourceProblems.DetectUnmanagedInstance(facts, root)
             : null;
@@ -90,6 +95,24 @@ internal static class BlockedResourceProblems
             $"mbr why {name}");
     }
 
+    private static Problem AdviseOnUnheardNodes(ProblemFacts facts, CopySet set, string node, Problem problem)
+    {
+        var (name, absent) = (set.Spec.Name, set.Unheard.Select(facts.NameOf).ToList());
+        return With(
+            problem,
+            $"Bring {NameListFormatter.Join(absent)} back. Or, if you are certain that {name} has not run there without {node}, state that.",
+            $"mbr resource promote {name} {node}{string.Concat(absent.Select(static each => $" --stayed-down {each}"))}");
+    }
+
+    private static Problem? FindStandbyAdvice(ProblemFacts facts, ResourceStatus resource, Problem problem)
+    {
+        var resting = resource.Obstacles.Select(static obstacle => obstacle.Node).Intersect(GetState(facts).Standby)
+            .Where(node => resource.Spec.MayRunOn(node) && resource.CopySet?.Record?.HasNode(node) != false);
+        return resting.Select(facts.NameOf).FirstOrDefault() is { } name
+            ? With(problem, $"Bring {name} online, or see `mbr why {resource.Spec.Name}`.", $"mbr node online {name}")
+            : null;
+    }
+
     private static Problem AdviseOnLostNode(ProblemFacts facts, string name, NodeId lost, Problem problem)
     {
         var (state, node) = (GetState(facts), facts.NameOf(lost));
@@ -119,8 +142,7 @@ internal static class BlockedResourceProblems
                 KeeperProblems.RestartCommand);
         if (resource.Wanted is not null) return null;
         var why = $"mbr why {resource.Spec.Name}";
-        if (concerned.Intersect(state.Standby).Select(facts.NameOf).FirstOrDefault() is { } resting)
-            return With(problem, $"Bring {resting} online, or see `{why}`.", $"mbr node online {resting}");
+        if (FindStandbyAdvice(facts, resource, problem) is { } online) return online;
         return resource.Spec.Only.Where(node => !IsMember(facts, node)).Select(facts.NameOf).ToList() is [_, ..] absent
             ? With(problem, $"Bring {NameListFormatter.Join(absent)} back, or allow another node with only:.", why)
             : null;

@@ -124,10 +124,14 @@ internal sealed class ResourceApi(
     {
         var (role, node) = (FindResource(request.Name), FindNode(request.Node));
         if (!Current.State.IsPrimary) throw ResourceOperationSubmitter.CreateNotQuorateError();
-        _copyChecks.CheckPromotion(role, node, request.LoseWrites);
+        NodeId[] stayedDown = [.. request.StayedDown.Distinct().Select(FindNode).Order()];
+        if (stayedDown.Length > 0 && request.LoseWrites)
+            throw RichError.Of(StatusCode.InvalidArgument, "INVALID_ARGUMENT", "stayed_down and lose_writes exclude each other.").ToException();
+        if (stayedDown.Length > 0) _copyChecks.CheckStatement(role, node, stayedDown, getQuorum()?.ProtocolVersion ?? 0);
+        else _copyChecks.CheckPromotion(role, node, request.LoseWrites);
         var known = await operations.SubmitAsync(
-            new Operation.Promote(request.Name, node, request.LoseWrites), "the copies might have changed by the time quorum returns",
-            context.CancellationToken);
+            new Operation.Promote(request.Name, node, request.LoseWrites) { StayedDown = stayedDown },
+            "the copies might have changed by the time quorum returns", context.CancellationToken);
         return new Proto.PromoteCopyResponse { Change = DescribeChange(known, FindResource(request.Name)) };
     }
 

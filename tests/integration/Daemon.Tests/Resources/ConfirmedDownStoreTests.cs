@@ -2,6 +2,7 @@ using Membership.Daemon.Keeper;
 using Membership.Failover;
 using Membership.KeeperContract;
 using Membership.Links;
+using Membership.Node;
 
 namespace Membership.Daemon.Tests.Resources;
 
@@ -75,17 +76,30 @@ public sealed class ConfirmedDownStoreTests : IDisposable
     }
 
     [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public void Recovered_confirmations_apply_only_while_the_previous_daemons_lease_is_valid(bool isLeaseValid)
+    [InlineData(true, true)]
+    [InlineData(true, false)]
+    [InlineData(false, true)]
+    public void Next_daemon_learns_once_what_was_left_during_the_same_boot_and_whether_the_lease_is_valid(bool isSameBoot, bool hasLease)
     {
-        using (var store = new ConfirmedDownStore(StoreFile, ConfirmedDownStore.GetHostBootId())) store.Save([First]);
-        var lease = LeasePage.Create(Path.Combine(_directory.FullName, "lease"));
-        lease.WriteDeadline(isLeaseValid ? long.MaxValue : 1);
-        using var keeper =
-            new LocalKeeper(new KeeperFiles(lease, null, new ConfirmedDownStore(StoreFile, ConfirmedDownStore.GetHostBootId())));
+        using (var first = Open(new byte[24]))
+        {
+            first.ConfirmedDown!.Save([First]);
+            first.Lease.PassOn(Inheritance.Quorum);
+            first.Lease.WriteFinal(hasLease ? long.MaxValue : 1);
+        }
 
-        Assert.Equal(isLeaseValid ? [First] : [], keeper.TakeRecoveredConfirmations());
-        Assert.Empty(keeper.TakeRecoveredConfirmations());
+        var boot = isSameBoot ? new byte[24] : ConfirmedDownStore.GetHostBootId();
+        using (var second = Open(boot))
+        {
+            Assert.Equal(new Predecessor(isSameBoot ? Inheritance.Quorum : Inheritance.None, hasLease), second.Predecessor);
+            Assert.Equal(isSameBoot ? [First] : [], second.TakeRecoveredConfirmations());
+            Assert.Empty(second.TakeRecoveredConfirmations());
+        }
+
+        using var third = Open(boot);
+        Assert.Equal(Inheritance.None, third.Predecessor.Stored);
     }
+
+    private LocalKeeper Open(byte[] boot) =>
+        new(new KeeperFiles(LeasePage.Create(Path.Combine(_directory.FullName, "lease")), null, new ConfirmedDownStore(StoreFile, boot)));
 }

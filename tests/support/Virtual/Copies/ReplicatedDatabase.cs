@@ -74,6 +74,7 @@ public sealed class ReplicatedDatabase
     /// <summary>A branch that an operator begins without <c>--lose-writes</c> must keep the writes that any disk still has.</summary>
     internal void OnClaim(VirtualCopy copy, ulong branch)
     {
+        if (Copies.Any(each => each.IsPrimary && each.Data.Branch == branch)) return;
         var surviving = _acknowledgedByBranch.Values.Where(writes => Copies.Any(each => each.Data.Includes(writes)));
         _acknowledgedByBranch[branch] = MayLoseWritesOn.Contains(copy.Host.Id)
             ? []
@@ -87,6 +88,13 @@ public sealed class ReplicatedDatabase
         var lost = acknowledged.Except(primary.Data.Log).Count();
         throw new InvariantViolationException(
             HasDamagedLog ? "I112" : "I63", $"node {primary.Host.Id} {action} as primary without {lost} acknowledged writes");
+    }
+
+    /// <summary>Only an operator's rebuild may erase acknowledged writes that the primary lacks.</summary>
+    internal void CheckRewind(VirtualCopy copy, VirtualCopy primary)
+    {
+        if (_acknowledgedByBranch.Values.Any(writes => copy.Data.Includes(writes) && !primary.Data.Includes(writes)))
+            throw new InvariantViolationException("I115", $"node {copy.Host.Id} is rewound, although the primary lacks its acknowledged writes");
     }
 
     /// <summary>Records that a primary has acknowledged the first writes of its log.</summary>

@@ -208,6 +208,7 @@ internal sealed class VirtualCopy(ReplicatedDatabase database, SimulatedCluster 
         }
         else
         {
+            if (order.Action != CopyAction.Rebuild) database.CheckRewind(this, primary);
             Data.Identity = database.NextIdentity();
             Data.Log.Clear();
             (Data.Branch, _memory.IsCopying) = (order.Branch, true);

@@ -7,8 +7,10 @@ internal sealed class HostHistory
 
     public bool IsStandby { get; set; }
 
-    /// <summary>The daemon started when the keeper had no lease, and has not been quorate since.</summary>
+    /// <summary>The daemon started after a departure or without a lease, and has not been quorate since.</summary>
     public bool HasJustResumed { get; set; }
+
+    public long DaemonStartedAt { get; set; }
 
     public bool HasPausedSinceMeeting { get; set; }
 

@@ -88,11 +88,7 @@ internal sealed class LastingSteps(SimulationRun run, ObservedHosts observed)
             case "kill": host.Crash(); break;
             case "boot": Boot(host); break;
             case "restart" or "crash" when host.IsRunning:
-                if (kind == "crash") host.Crash();
-                else host.StopForRestart();
-                AwaitExit(host);
-                observed.Wait(step.Time("for", 0.1, 3, plain: 0.5, share: 0.5));
-                if (!host.WasOffSince(run.World.Now)) host.Start(hasDisk: true);
+                RestartDaemon(host, isCrash: kind == "crash", step.Time("for", 0.1, 3, plain: 0.5, share: 0.5));
                 break;
             case "cut" or "join": SetCut(host, kind == "cut"); break;
 
@@ -104,6 +100,21 @@ internal sealed class LastingSteps(SimulationRun run, ObservedHosts observed)
                 break;
             default: break;   // the step does not apply to this host now
         }
+    }
+
+    private void RestartDaemon(SimulatedHost host, bool isCrash, long pause)
+    {
+        var (began, isServingPair) = (run.World.Now, run.Quorum.Mode == QuorumMode.TwoNode && host.HoldsResource(ReplicatedDatabase.Name));
+        if (isCrash) host.Crash();
+        else host.StopForRestart();
+        AwaitExit(host);
+        observed.Wait(pause);
+        if (host.WasOffSince(began)) return;
+
+        // The oracle would count the restart as a pause, after which the last node of a pair has to wait.
+        if (isServingPair && !isCrash && !host.Keeper.HasLease)
+            throw new InvariantViolationException("I113", $"the lease of node {host.Id} has ended during an orderly restart");
+        host.Start(hasDisk: true);
     }
 
     private void StopAll(string kind, Step step)

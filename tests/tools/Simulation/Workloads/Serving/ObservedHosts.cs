@@ -38,8 +38,8 @@ internal sealed class ObservedHosts(SimulationRun run, ReplicatedDatabase? datab
         run.World.DaemonStarting = host =>
         {
             var history = this[host];
-            history.HasJustResumed |= !host.Keeper.HasLease;
-            (history.HasDaemonMetAll, _apartAt) = (false, Now);
+            history.HasJustResumed |= !host.Keeper.HasLease || host.LastDepartureAt > history.DaemonStartedAt;
+            (history.HasDaemonMetAll, history.DaemonStartedAt, _apartAt) = (false, Now, Now);
             history.HasPausedSinceMeeting |= history.HasJustResumed;
         };
         run.World.ViewInstalled = (host, view) => this[host].HasDaemonMetAll |= view.Members.Count == run.Hosts.Count;
