@@ -174,8 +174,8 @@ internal sealed class LayerEffectRouter(
 
     public void PersistCheckpoints(StoredCheckpoints stored) => _host.PersistCheckpoints(stored);
 
-    /// <summary>A request that all daemons stop has been delivered.</summary>
-    public bool IsClusterStopping { get; private set; }
+    /// <summary>The members of the view in which a request that all daemons stop was delivered. Empty if there was none.</summary>
+    public IReadOnlyList<ViewMember> ClusterStopMembers { get; private set; } = [];
 
     /// <summary>Stops renewing the leases of all tables, so that neither the keeper nor a lock client gets more time.</summary>
     public void StopRenewingLeases()
@@ -352,7 +352,7 @@ internal sealed class LayerEffectRouter(
                 break;
             case RingServiceId.ProblemReports: _host.Observer.ProblemReportReceived(delivery.Sender, payload); break;
             case RingServiceId.ClusterStop:
-                IsClusterStopping = true;
+                ClusterStopMembers = totem.View?.Members ?? [];
                 _host.Observer.ClusterStopRequested(delivery.Sender);
                 break;
             case RingServiceId.Expulsions:

@@ -8,6 +8,7 @@ namespace Membership.Node;
 public sealed partial class MembershipNode
 {
     private Instant _witnessDoubtEndsAt;
+    private ulong _eraOfClusterStop;
 
     public NodeId Self => _resources.Failover.Self;
 
@@ -38,9 +39,24 @@ public sealed partial class MembershipNode
         if (Quorum is not { ProtocolVersion: >= ProtocolFeatures.OrderlyStop, OutdatedMembers.Count: 0, RefusedMembers.Count: 0 })
             return false;
         BeginInput(now, effects);
+        _eraOfClusterStop = Resources.Position.Era;
         _wiring.SubmitClusterStop();
         EndInput();
         return true;
+    }
+
+    /// <summary>
+    /// Returns the nodes that this one has seen stop after <see cref="StopCluster"/>. The request has reached them, they run only what a
+    /// hold keeps, and they have not vanished from the view without a clean departure.
+    /// </summary>
+    public IEnumerable<NodeId> ListStoppedNodes()
+    {
+        var state = Resources;
+        var occupied = state.Resources.Where(static each => each is { IsHeld: false, PinnedBy: null })
+            .SelectMany(static each => each.ListOccupiedNodes());
+        var showsDepartures = state.Resources.Count > 0 && state.Position.Era > _eraOfClusterStop;
+        return _wiring.ClusterStopMembers.Select(static member => member.Node).Except(occupied)
+            .Where(node => !showsDepartures || state.Members.Contains(node) || state.LeftCleanly.Contains(node));
     }
 
     /// <summary>
@@ -50,10 +66,13 @@ public sealed partial class MembershipNode
     public void ReleaseResourcesAndVote(Instant now, INodeEffects effects)
     {
         BeginInput(now, effects);
-        _resources.Failover.BeginLeaving(_resources);
-        _resources.Failover.GiveUpVote(leaving => !_wiring.IsClusterStopping && IsQuorateWithout(leaving));
+        _resources.Failover.GiveUpVote(leaving => IsQuorateWithout([.. leaving.Union(ListMembersAskedToStop())]));
         EndInput();
     }
+
+    /// <summary>A daemon that has started since the cluster stop is a new member, whose vote stays.</summary>
+    private IEnumerable<NodeId> ListMembersAskedToStop() =>
+        _wiring.ClusterStopMembers.Intersect(View?.Members ?? []).Select(static member => member.Node);
 
     /// <inheritdoc cref="FailoverNode.IsVoteNeeded"/>
     /// <remarks>The lease bridges a view change.</remarks>

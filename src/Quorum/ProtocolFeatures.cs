@@ -97,4 +97,7 @@ public static class ProtocolFeatures
 
     /// <summary>A file is not activated if an operator has set the votes of all its nodes to zero.</summary>
     public const uint LastVoteInFiles = ProtocolVersions.V7;
+
+    /// <summary>A daemon counts the votes before it releases anything. If the quorum ends, stops are ordered across nodes.</summary>
+    public const uint StopOrderAcrossNodes = ProtocolVersions.V7;
 }

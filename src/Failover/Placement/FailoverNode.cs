@@ -327,7 +327,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
     /// <summary>Moves this node's resources elsewhere before a shutdown. See <see cref="HasReleasedResources"/>.</summary>
     public void BeginLeaving(IFailoverEffects effects) => _shutdown.BeginLeaving(effects);
 
-    /// <summary>Has all members stop their resources if the quorum ends with this node. Follows <see cref="BeginLeaving"/>.</summary>
+    /// <summary>Like <see cref="BeginLeaving"/>, but all members stop their resources if the quorum ends with this node.</summary>
     /// <param name="isQuorateWithout">Tells whether the present view would keep its quorum without some of its members.</param>
     public void GiveUpVote(Func<IReadOnlyCollection<NodeId>, bool> isQuorateWithout) => _vote.Begin(isQuorateWithout);
 
@@ -511,12 +511,13 @@ public sealed class FailoverNode : IInlineReplicatedTable
         List<InstanceView> instances = [.. Table.GetInstances(_context.Self)];
         var isKeeperReady = _context.IsLive && _keeper.State == KeeperState.Answering && _keeper.IsKnown;
         if (isKeeperReady) _shutdown.TakeOverKeeper(effects);
+        _vote.Settle(now, effects);
+        if (_vote.MayRelease && !_shutdown.IsLeaving) _shutdown.BeginLeaving(effects);
         if (_shutdown.LeftToGrace is { } kept) _reconciler.StopAllBut(kept, effects);
         else if (isKeeperReady && !_keeper.IsDisconnected) _reconciler.Reconcile(instances, effects);
-        else if (_shutdown.IsLeaving) _reconciler.StopAll(effects);
+        else if (_shutdown.IsLeaving && !_vote.AwaitsView) _reconciler.StopAll(effects);
 
         _rideThrough.Settle(now, instances, isKeeperReady && !_keeper.IsDisconnected, effects);
-        _vote.Settle(now, effects);
         _commands.AcknowledgeDurable(effects);
         ReportConnectivity(effects);
         _prober.UpdateCandidates(instances);

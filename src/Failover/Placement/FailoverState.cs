@@ -108,6 +108,9 @@ public sealed record ResourceStatus(
 
     /// <summary>The claims that are derived from the settings, and those that a keeper has resolved.</summary>
     public IReadOnlyList<ResourceClaim> Claims { get; init; } = [];
+
+    /// <summary>Returns the nodes on which the resource runs, or may still be running.</summary>
+    public IEnumerable<NodeId> ListOccupiedNodes() => (Owner ?? LostWith) is { } node ? UnmanagedOn.Prepend(node) : UnmanagedOn;
 }
 
 /// <summary>An ordered operation, and the member that sent it.</summary>
@@ -143,6 +146,9 @@ public sealed record FailoverState(
     IReadOnlyList<NodeId> NodesWithOtherConfiguration,
     IReadOnlyList<NodeId> WithoutKeeper)
 {
+    /// <summary>The members of the last primary view, in ascending order.</summary>
+    public IReadOnlyList<NodeId> Members { get; init; } = [];
+
     /// <summary>The absences that block something, in ascending node order. An operator can confirm that such a node is down.</summary>
     public IReadOnlyList<Absence> Awaited { get; init; } = [];
 

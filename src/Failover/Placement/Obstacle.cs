@@ -74,7 +74,7 @@ public readonly record struct Obstacle
 
     /// <summary>
     /// The <see cref="ResourceFailure"/>, <see cref="NotReadyCause"/>, <see cref="PromotionRefusal"/> or
-    /// <see cref="Planner.CapacityShortage"/> on the member, or the other resource, clone, attributes or probe concerned.
+    /// <see cref="Planner.CapacityShortage"/> on the member, or the other node, resource, clone, attributes or probe concerned.
     /// </summary>
     internal object? Detail { get; }
 

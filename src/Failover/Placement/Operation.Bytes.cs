@@ -100,6 +100,7 @@ public abstract partial record Operation
                 writer.WriteNodeId(down.Node);
                 break;
             case Leaving: writer.WriteByte(8); break;
+            case VoteLeaving: writer.WriteByte(92); break;
             case ConfigurationRead configuration:
                 writer.WriteByte(10);
                 writer.WriteUInt64(configuration.Digest);
@@ -165,6 +166,7 @@ public abstract partial record Operation
             78 => ReadEnded(ref reader) with { Failure = (RunFailureKind)reader.ReadByte() },
             90 => new QuorumEnding(reader.ReadBoolean()),
             91 => new ResourceGraceEnded(reader.ReadString(), reader.ReadNodeId(), reader.ReadPosition()),
+            92 => new VoteLeaving(),
             BatchKind => ReadBatch(ref reader),
             var kind when kind >= CopyOperationCodec.FirstKind => CopyOperationCodec.Read(kind, ref reader),
             var kind when kind >= ActivityOperationCodec.FirstKind => ActivityOperationCodec.Read(kind, ref reader),

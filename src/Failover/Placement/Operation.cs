@@ -45,6 +45,9 @@ public abstract partial record Operation
     /// <summary>The sender is about to leave the cluster.</summary>
     public sealed record Leaving : Operation;
 
+    /// <summary>The sender is going to stop for good. It keeps its resources until it has counted the votes and is leaving.</summary>
+    public sealed record VoteLeaving : Operation;
+
     /// <summary>Whether the quorum ends when the sender and the other leaving members have left. All resources then stop first.</summary>
     public sealed record QuorumEnding(bool IsEnding) : Operation;
 

@@ -104,8 +104,8 @@ internal sealed class AdminApi(
                 "STOP_REFUSED",
                 "no daemon was stopped: this node has no quorum or a daemon is restarting, so the stop could miss running resources. "
                 + "Check mbr status, or run: mbr cluster stop --force").ToException();
-        var (quorum, isSent) = await host
-            .InvokeAsync(static loop => (loop.Node.Quorum, loop.Node.StopCluster(loop.Now, loop)), context.CancellationToken)
+        var (node, quorum, isSent) = await host
+            .InvokeAsync(static loop => (loop.Node, loop.Node.Quorum, loop.Node.StopCluster(loop.Now, loop)), context.CancellationToken)
             .WithStoppedAsRpcError();
         if (!isSent)
             throw RichError.Of(
@@ -117,12 +117,11 @@ internal sealed class AdminApi(
         var response = new Proto.StopClusterResponse { Members = { names[true] }, Absent = { names[false] } };
         if (!request.Wait) return response;
         await host.Completion.WaitAsync(context.CancellationToken);
-        foreach (var resource in getResources()?.Resources ?? [])
-        {
-            if ((resource.Owner ?? resource.LostWith) is null && resource.UnmanagedOn.Count == 0) continue;
-            (resource is { IsHeld: false, PinnedBy: null } ? response.Remaining : response.Held).Add(resource.Spec.Name);
-        }
 
+        // The ring thread has ended, so the node can be read here.
+        response.Unconfirmed.Add(names[true].Except(node.ListStoppedNodes().Select(configuration.GetDisplayName)));
+        foreach (var resource in node.Resources.Resources.Where(static each => each.ListOccupiedNodes().Any()))
+            (resource is { IsHeld: false, PinnedBy: null } ? response.Remaining : response.Held).Add(resource.Spec.Name);
         return response;
     }
 

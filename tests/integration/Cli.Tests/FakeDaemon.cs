@@ -113,6 +113,8 @@ internal sealed class FakeDaemon
     /// <summary>The response to PreviewLeave. If null, the daemon is too old for that call.</summary>
     public PreviewLeaveResponse? LeavePreview { get; set; }
 
+    public StopClusterResponse ClusterStopResult { get; set; } = new() { Members = { "n1", "n2" }, Absent = { "n3" } };
+
     /// <summary>The response to Reload. If null, the call never completes.</summary>
     public ReloadResponse? ReloadResult { get; set; } = new();
 
@@ -272,7 +274,7 @@ internal sealed class FakeDaemon
             daemon.RecordAndRespondAsync(request, () =>
             {
                 daemon.OnLeave();
-                return new StopClusterResponse { Members = { "n1", "n2" }, Absent = { "n3" } };
+                return daemon.ClusterStopResult;
             }, context);
 
         public override Task<ReloadResponse> Reload(ReloadRequest request, ServerCallContext context) =>

@@ -15,7 +15,7 @@ public sealed class StopConfirmationTests
     [InlineData("node stop --yes", "", true, Warning)]
     [InlineData("cluster stop", null, false, "--yes is required")]
     [InlineData("cluster stop", "y", true, "stopped on n1 and n2; absent and not reached: n3")]
-    [InlineData("cluster stop --yes --json", null, true, """{"members":["n1","n2"],"absent":["n3"],"remaining":[],"held":[]}""")]
+    [InlineData("cluster stop --yes --json", null, true, """{"members":["n1","n2"],"absent":["n3"],"remaining":[],"held":[],""")]
     public async Task Stop_that_takes_services_down_asks_on_a_terminal(string command, string? typed, bool stops, string text)
     {
         var daemon = new FakeDaemon
@@ -30,5 +30,23 @@ public sealed class StopConfirmationTests
 
         Assert.Equal((stops, stops), (run.ExitCode == 0, daemon.RecordedRequests.Count == 1));
         Assert.Contains(text, run.Error + run.Output, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("cluster stop --yes", "was stopped on n2; the stop is not confirmed on n1; db may still be running")]
+    [InlineData("cluster stop --yes --json", """{"members":["n1","n2"],"absent":[],"remaining":["db"],"held":[],"unconfirmed":["n1"]}""")]
+    public async Task Cluster_stop_names_the_nodes_that_were_not_seen_to_stop(string command, string text)
+    {
+        var daemon = new FakeDaemon
+        {
+            Status = SampleClusterStatuses.Healthy(),
+            ClusterStopResult = new StopClusterResponse { Members = { "n1", "n2" }, Remaining = { "db" }, Unconfirmed = { "n1" } },
+        };
+        daemon.OnLeave = () => daemon.ErrorForAllCalls = FakeDaemon.CreateRpcError(StatusCode.Unavailable, "gone");
+
+        var run = await MbrRun.RunWithSetupAsync(new MbrSetup(FakeConnector.ForDaemon(daemon)), command.Split(' '));
+
+        Assert.Equal(1, run.ExitCode);
+        Assert.Contains(text, run.Output, StringComparison.Ordinal);
     }
 }

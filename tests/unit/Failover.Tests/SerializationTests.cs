@@ -69,6 +69,7 @@ public sealed class SerializationTests
         new Operation.GraceEnded(new(2)),
         new Operation.ResourceGraceEnded("web", new(2), new(3, 0)),
         new Operation.QuorumEnding(true),
+        new Operation.VoteLeaving(),
         new Operation.Promote("db", new NodeId(2), true),
         new Operation.ClaimFailed("db", 7),
         new Operation.Rebuild("db", new NodeId(2)),

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Membership.Failover.Planner;
+using Membership.Links;
 using Membership.Quorum;
 
 namespace Membership.Failover.Explanation;
@@ -54,6 +55,8 @@ internal static class PlacementSentences
                 $"node {node} does not have the attributes that {resource} requires ({attributes})",
             ObstacleKind.NotAmongItsNodes => $"node {node} is not in the only: list of {resource}",
             ObstacleKind.Standby => $"node {node} is in standby",
+            ObstacleKind.Leaving when obstacle.Detail is NodeId stopping =>
+                $"node {node} runs nothing, because the quorum ends when node {stopping} has stopped",
             ObstacleKind.Leaving => $"node {node} is leaving the cluster",
             ObstacleKind.NoKeeper => $"no keeper answers on node {node}",
             ObstacleKind.KeeperStarts => $"the keeper of node {node} has not answered yet",

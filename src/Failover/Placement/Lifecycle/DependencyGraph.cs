@@ -88,6 +88,11 @@ internal readonly struct DependencyGraph(InstanceCatalog catalog)
         return Collect(entry, node, weakest, each => graph.ListSupports(each, node));
     }
 
+    /// <summary>An instance stops only after those that stand on it, so one of them that does not stop keeps it on the node.</summary>
+    public bool CannotLeave(InstanceEntry entry, NodeId node) =>
+        CollectDependents(entry, node, EdgeKind.Follows).Exists(each => each.Activity.FindGrant(node) is { } grant
+            && (grant.RequestsFencing || grant.Phase == GrantPhase.StopFailed));
+
     /// <summary>Returns each unheld instance that must stay because one on hold stands on it, with that one.</summary>
     public Dictionary<InstanceEntry, InstanceEntry> FindPins()
     {

@@ -83,7 +83,7 @@ internal sealed class StopRule(InstanceCatalog catalog)
     /// <remarks>The members of a set move in one step, so each also waits for what stands on the others, unless that is stuck.</remarks>
     public InstanceEntry? FindAwaitedDependent(InstanceEntry entry)
     {
-        if (FindOwnAwaitedDependent(entry) is { } own) return own;
+        if ((FindOwnAwaitedDependent(entry) ?? FindAwaitedSuccessorElsewhere(entry)) is { } own) return own;
         if (!IsMoving(entry) || catalog.FindSetHead(entry.Instance) is not { } head) return null;
         if (_awaitedBySets.TryGetValue(head, out var awaited)) return awaited;
         return _awaitedBySets[head] = AddressSets.ListMembers(catalog, head).Where(IsMoving).Select(FindOwnAwaitedDependent)
@@ -98,6 +98,10 @@ internal sealed class StopRule(InstanceCatalog catalog)
     /// <summary>Returns true if the instance has a grant on the node that has been revoked or is about to be.</summary>
     public bool IsStopping(InstanceEntry entry, NodeId node) =>
         entry.Activity.FindGrant(node) is { IsStopping: true } || (entry.Holder == node && Judge(entry) is { IsAllowed: true });
+
+    /// <summary>Returns true if all nodes stop, but a failed stop keeps the instance running.</summary>
+    public bool IsStuckInClusterStop(InstanceEntry entry) =>
+        entry is { Wish.IsPartOfClusterStop: true, Holder: { } node } && _graph.CannotLeave(entry, node);
 
     /// <summary>Discards the verdicts after a grant that may have taken away a reason.</summary>
     public void Reconsider() => _verdicts.Clear();
@@ -115,6 +119,14 @@ internal sealed class StopRule(InstanceCatalog catalog)
 
         return null;
     }
+
+    /// <summary>When all nodes stop, <c>after</c> orders the stops across them. A stop that cannot finish is not awaited.</summary>
+    private InstanceEntry? FindAwaitedSuccessorElsewhere(InstanceEntry entry) =>
+        entry is { Wish.IsPartOfClusterStop: true, AwaitsStopAfterFailure: false }
+            ? entry.Instance.Successors.Select(later => catalog[later]).FirstOrDefault(other =>
+                other.Holder is { } node && node != entry.Holder && catalog.Activity.Nodes.IsAnswering(node) && IsStopping(other, node)
+                && !_graph.CannotLeave(other, node))
+            : null;
 
     private static bool CanWait(StopReason reason) =>
         reason is StopReason.OperatorMove or StopReason.Failback or StopReason.Standby or StopReason.NewSettings
@@ -245,5 +257,5 @@ internal sealed class StopRule(InstanceCatalog catalog)
         copy is { Spec: { CopyOf: { } name, Replication: not null }, AwaitsStopAfterFailure: false }
         && catalog.Find(name) is { Spec.IsPrimaryRole: true, Activity.ActiveGrant: { Phase: not GrantPhase.StopFailed } grant } role
         && catalog.Activity.Nodes.IsAnswering(grant.Node) && role is { Wish.Target: null, Activity.IsHeld: false }
-        && IsStopping(role, grant.Node);
+        && IsStopping(role, grant.Node) && !IsStuckInClusterStop(role);
 }

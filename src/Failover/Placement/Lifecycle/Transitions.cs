@@ -1,6 +1,7 @@
 using Membership.Failover.Activity;
 using Membership.Failover.Planner;
 using Membership.Links;
+using Membership.Quorum;
 
 namespace Membership.Failover.Lifecycle;
 
@@ -42,8 +43,9 @@ internal sealed class Transitions
         for (var i = 0; i < wishes.Length; i++) entries[i].Wish = wishes[i];
         foreach (var member in members.Where(static each => each.Obstacle is ObstacleKind.Standby or ObstacleKind.Leaving))
         {
+            var isClusterStop = member.IsQuorumEnding && catalog.Activity.ProtocolVersion >= ProtocolFeatures.StopOrderAcrossNodes;
             foreach (var entry in entries.Where(entry => entry.Holder == member.Node && entry.Wish.Target != member.Node))
-                entry.Wish = entry.Wish with { Eviction = member.Obstacle };
+                entry.Wish = entry.Wish with { Eviction = member.Obstacle, IsPartOfClusterStop = isClusterStop };
         }
 
         return steps;

@@ -91,6 +91,9 @@ internal sealed class CopyCoordinator(LocalContext context, KeeperTracker keeper
         {
             if (context.Table.FindCopySet(name) is not { } set) continue;
             if (!set.Spec.Capabilities.KeepsInSyncSet) attributes.Advance(set, effects);
+
+            // The secondaries stop before such a primary. They stay in its in-sync set, so that they can start without it.
+            if (set.Primary?.Node == context.Self && context.Table.IsStuckInClusterStop(name)) continue;
             if (_copies.TryGetValue(name, out var copy) && set.FindCopy(context.Self) is { IsStopping: false, Report: { } report }
                 && report.StartNumber == copy.Channel.Status.Report.StartNumber)
                 copy.Advance(set, effects);

@@ -87,7 +87,7 @@ internal sealed class NodeFilter(
         Steps++;
         var (node, name) = (member.Node, instance.Name);
         if (!instance.MayRunOn(node)) return new Obstacle(node, ObstacleKind.NotAmongItsNodes, name, instance.Spec.OnlyAttributes);
-        if (member.Obstacle is { } kind) return new Obstacle(node, kind, name);
+        if (member.Obstacle is { } kind) return new Obstacle(node, kind, name, member.StopsFor);
         if (facts[instance.Index].HeldFollower is { } held && held.Node != node)
             return new Obstacle(node, ObstacleKind.HeldElsewhere, name, held.Name);
         if (FindFailingProbe(instance, member) is { } excluded) return excluded;

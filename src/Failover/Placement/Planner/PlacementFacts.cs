@@ -26,8 +26,14 @@ internal readonly record struct Candidate(NodeId Node, ObstacleKind? Obstacle, I
     /// <summary>The names of the member's health attributes that are red. Each counts like a failed probe.</summary>
     public IReadOnlyList<string> Unhealthy { get; init; } = [];
 
-    /// <summary>Only the keeper's silence keeps instances off the member. Those that it has stay, because it may just be late.</summary>
-    public bool IsKeeperLate { get; init; }
+    /// <summary>The obstacle only keeps new instances off the member: its keeper may just be late, or it still counts the votes.</summary>
+    public bool KeepsInstances { get; init; }
+
+    /// <summary>All members stop their instances, because the quorum ends with those that are leaving.</summary>
+    public bool IsQuorumEnding { get; init; }
+
+    /// <summary>For a member that stays itself, a leaving one with which the quorum ends.</summary>
+    public NodeId? StopsFor { get; init; }
 
     /// <summary>Returns a required probe of the resource that fails on the member, or null.</summary>
     public string? FindFailingProbe(ResourceSpec spec) =>

@@ -173,7 +173,8 @@ internal sealed class PlacementPlanner(IReadOnlyList<PlacementFacts> facts, Cand
         if (own.IsRemoved) return new Wish(null, PlacementCause.Removed, []);
         if (own.IsHeld) return new Wish(own.Holder, PlacementCause.Held, []);
         if (own.IsStopped) return new Wish(null, PlacementCause.Stopped, []);
-        return own is { Holder: { } holder, IsStopping: false } && IndexOf(holder) is >= 0 and var member && members[member].IsKeeperLate
+        return own is { Holder: { } holder, IsStopping: false } && IndexOf(holder) is >= 0 and var member
+            && members[member].KeepsInstances
             ? new Wish(holder, own.HolderCause, [])
             : null;
     }
@@ -182,7 +183,7 @@ internal sealed class PlacementPlanner(IReadOnlyList<PlacementFacts> facts, Cand
     private List<Obstacle> ListShutdownOfHolder(Instance follower) =>
         facts[follower.Index].Holder is { } holder && IndexOf(holder) is >= 0 and var member
         && members[member].Obstacle == ObstacleKind.Leaving
-            ? [new Obstacle(holder, ObstacleKind.Leaving, follower.Name)]
+            ? [new Obstacle(holder, ObstacleKind.Leaving, follower.Name, members[member].StopsFor)]
             : [];
 
     private Wish Follow(Instance follower, NodeId? leaderTarget)

@@ -51,4 +51,7 @@ internal sealed record Wish(NodeId? Target, PlacementCause Cause, IReadOnlyList<
 
     /// <summary>Why the holder has to give up all its instances, such as a standby; null if it need not.</summary>
     public ObstacleKind? Eviction { get; init; }
+
+    /// <summary>The instance stops together with those of all other nodes, because the quorum ends.</summary>
+    public bool IsPartOfClusterStop { get; init; }
 }

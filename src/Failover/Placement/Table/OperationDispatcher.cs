@@ -129,6 +129,7 @@ internal readonly struct OperationDispatcher(TableState state)
                 state.Members[sender] = member with { IsLeaving = true };
                 Fencing.OnLeaving(sender);
                 break;
+            case Operation.VoteLeaving: state.Members[sender] = member with { IsVoteLeaving = true }; break;
             case Operation.QuorumEnding { IsEnding: true }: state.EndingQuorum.Add(sender); break;
             case Operation.QuorumEnding: state.EndingQuorum.Remove(sender); break;
             case Operation.Departure departure:

@@ -275,6 +275,10 @@ internal sealed class ResourceTable(TableState state, Dictionary<ulong, IReadOnl
             ? set with { AwaitsPreparation = Switchover.AwaitsPreparation(Catalog, role) }
             : null;
 
+    /// <inheritdoc cref="StopRule.IsStuckInClusterStop"/>
+    public bool IsStuckInClusterStop(string name) =>
+        state.EndingQuorum.Count > 0 && Catalog.Find(name) is { } entry && new StopRule(Catalog).IsStuckInClusterStop(entry);
+
     /// <summary>True if an absent node may have a newer record of some resource.</summary>
     public bool IsAnyRecordInDoubt => Catalog.CopyTable.Records.Values.Any(static entry => !entry.IsCurrent);
 
@@ -294,6 +298,7 @@ internal sealed class ResourceTable(TableState state, Dictionary<ulong, IReadOnl
     }.Build() with
     {
         ConfigurationDigest = state.Digest,
+        Members = [.. state.Members.Keys],
         Standby = [.. state.Standby],
         NodesWithUnknownCommands = [.. state.History.UnknownFrom],
         Attributes = state.Members.Where(static member => member.Value.Attributes.Count > 0)

@@ -13,6 +13,9 @@ namespace Membership.Failover.Table;
 /// <param name="FailedProbes">The connectivity probes that fail there, as far as they count for placement.</param>
 internal sealed record MemberStatus(ulong Digest, bool IsLeaving, IReadOnlyList<string> FailedProbes)
 {
+    /// <summary>The member has sent <see cref="Operation.VoteLeaving"/> in this view.</summary>
+    public bool IsVoteLeaving { get; init; }
+
     /// <summary>A hold on this member was released while its daemon was stopping, perhaps too late for that daemon to wait.</summary>
     public bool WasReleasedWhileLeaving { get; init; }
 
@@ -119,17 +122,26 @@ internal sealed class TableState(InstanceCatalog catalog, FencingState fencing) 
                 NotReady = member.Value.NotReady,
                 Unhealthy = member.Value.Unhealthy,
                 IsReadinessCertain = IsReadinessCertain,
-                IsKeeperLate = !member.Value.IsKeeperLeaving
-                    && FindObstacle(member.Key, member.Value) is ObstacleKind.NoKeeper or ObstacleKind.KeeperStarts,
+                KeepsInstances = FindObstacle(member.Key, member.Value) switch
+                {
+                    ObstacleKind.NoKeeper or ObstacleKind.KeeperStarts => !member.Value.IsKeeperLeaving,
+                    ObstacleKind.Leaving => !MustRelease(member.Key, member.Value),
+                    _ => false,
+                },
+                IsQuorumEnding = EndingQuorum.Count > 0,
+                StopsFor = EndingQuorum.Count == 0 || member.Value.IsLeaving || member.Value.IsVoteLeaving ? null : EndingQuorum.Min,
             }),
         ];
+
+        bool MustRelease(NodeId node, MemberStatus status) =>
+            status.IsLeaving || Nodes.Departures.ContainsKey(node) || EndingQuorum.Count > 0;
 
         ObstacleKind? FindObstacle(NodeId node, MemberStatus status)
         {
             // A follower may stay with a held leader on a node in standby, but not on one that shuts down.
-            var isLeaving = status.IsLeaving || Nodes.Departures.ContainsKey(node) || EndingQuorum.Count > 0;
-            if (Standby.Contains(node) && !isLeaving) return ObstacleKind.Standby;
-            if (isLeaving) return ObstacleKind.Leaving;
+            if (MustRelease(node, status)) return ObstacleKind.Leaving;
+            if (Standby.Contains(node)) return ObstacleKind.Standby;
+            if (status.IsVoteLeaving) return ObstacleKind.Leaving;
             if (fencing.Evacuating.Contains(node)) return ObstacleKind.Going;
             if (Nodes.Members[node] == KeeperState.None) return ObstacleKind.NoKeeper;
             return Nodes.Members[node] == KeeperState.Starting && isAnyKeeperAnswering ? ObstacleKind.KeeperStarts : null;
@@ -170,7 +182,7 @@ internal sealed class TableState(InstanceCatalog catalog, FencingState fencing) 
     {
         var pins = Graph.FindPins();
         return catalog.Entries.All(
-            entry => entry.Holder != node || entry.Activity.IsHeld || pins.ContainsKey(entry) || CannotLeave(entry, node));
+            entry => entry.Holder != node || entry.Activity.IsHeld || pins.ContainsKey(entry) || Graph.CannotLeave(entry, node));
     }
 
     bool IFencingDemand.IsKeptForHold(InstanceActivity instance, NodeId node) =>
@@ -219,9 +231,4 @@ internal sealed class TableState(InstanceCatalog catalog, FencingState fencing) 
             || (each is { Record.IsStopped: false, Activity: { IsHeld: false, IsRemoved: false } } && IsSuitable(each, member)
                 && Members[member].NotReady?.ContainsKey(each.Name) != true
                 && SafetyRule.FindDoubtAfterStop(each.Activity, member, holder) is null));
-
-    /// <summary>An instance stops only after those that stand on it, so one of them that does not stop keeps it on the node.</summary>
-    private bool CannotLeave(InstanceEntry entry, NodeId node) =>
-        Graph.CollectDependents(entry, node, EdgeKind.Follows).Exists(each => each.Activity.FindGrant(node) is { } grant
-            && (grant.RequestsFencing || grant.Phase == GrantPhase.StopFailed));
 }

@@ -35,13 +35,20 @@ internal static class ClusterStopCommand
                     token),
                 cancellationToken);
             await NodeStopCommand.WaitForExitAsync(context, status, context.Socket, null, limit, cancellationToken);
-            var absent = response.Absent.Count == 0 ? "" : $"; absent and not reached: {NameListFormatter.Join(response.Absent)}";
-            var remaining = response.Remaining.Count == 0 ? "" : $"; {NameListFormatter.Join(response.Remaining)} may still be running";
-            var held = response.Held.Count == 0 ? "" : $"; a hold keeps {NameListFormatter.Join(response.Held)} running";
             context.WriteResult(
-                () => new ClusterStopJson(response.Members, response.Absent, response.Remaining, response.Held),
-                $"{status.Cluster} was stopped on {NameListFormatter.Join(response.Members)}{absent}{remaining}{held}");
+                () => new ClusterStopJson(response.Members, response.Absent, response.Remaining, response.Held, response.Unconfirmed),
+                string.Join("; ", Describe(status.Cluster, response)));
             return response.Remaining.Count == 0 ? ExitCode.Ok : ExitCode.Failed;
         });
+    }
+
+    private static IEnumerable<string> Describe(string cluster, StopClusterResponse response)
+    {
+        var stopped = response.Members.Except(response.Unconfirmed).ToList();
+        if (stopped.Count > 0) yield return $"{cluster} was stopped on {NameListFormatter.Join(stopped)}";
+        if (response.Unconfirmed.Count > 0) yield return $"the stop is not confirmed on {NameListFormatter.Join(response.Unconfirmed)}";
+        if (response.Absent.Count > 0) yield return $"absent and not reached: {NameListFormatter.Join(response.Absent)}";
+        if (response.Remaining.Count > 0) yield return $"{NameListFormatter.Join(response.Remaining)} may still be running";
+        if (response.Held.Count > 0) yield return $"a hold keeps {NameListFormatter.Join(response.Held)} running";
     }
 }

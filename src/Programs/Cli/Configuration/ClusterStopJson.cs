@@ -4,8 +4,8 @@ namespace Membership.Cli.Configuration;
 
 /// <summary>The output of <c>mbr cluster stop</c>.</summary>
 internal sealed record ClusterStopJson(
-    IReadOnlyList<string> Members, IReadOnlyList<string> Absent, IReadOnlyList<string> Remaining, IReadOnlyList<string> Held)
-    : IJsonDocument
+    IReadOnlyList<string> Members, IReadOnlyList<string> Absent, IReadOnlyList<string> Remaining, IReadOnlyList<string> Held,
+    IReadOnlyList<string> Unconfirmed) : IJsonDocument
 {
     JsonTypeInfo IJsonDocument.TypeInfo => ConfigurationJsonContext.Default.ClusterStopJson;
 }
