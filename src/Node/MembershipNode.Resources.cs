@@ -184,7 +184,9 @@ public sealed partial class MembershipNode
         }
     }
 
-    /// <summary>Repeats the previous daemon's evidence about absent nodes, unless they may have acted since. Follows the inventory.</summary>
+    /// <summary>
+    /// Repeats the previous daemon's evidence about absent nodes, unless they may have acted since. Follows the inventory.
+    /// </summary>
     /// <param name="confirmed">The last value of that daemon's <see cref="FailoverState.Confirmed"/>.</param>
     /// <param name="isLeaseValid">That daemon's lease has not expired yet.</param>
     public void RecallConfirmations(Instant now, IReadOnlyList<Absence> confirmed, bool isLeaseValid, INodeEffects effects)

@@ -91,7 +91,8 @@ public sealed class ShutdownHandover(MembershipNode node, IHandoverHost host, Sh
         return _step switch
         {
             Step.Beginning => Begin(now, effects),
-            Step.AwaitingView when node is not { Quorum.IsQuorate: true, Resources.IsPrimary: false } || elapsed >= AcknowledgementTimeout =>
+            Step.AwaitingView when node is not { Quorum.IsQuorate: true, Resources.IsPrimary: false }
+                || elapsed >= AcknowledgementTimeout =>
                 Step.AwaitingKeeper,
             Step.AwaitingKeeper when !node.IsAwaitingKeeper || elapsed >= KeeperTimeout => Announce(now, effects),
             Step.Announcing when node.IsRestartAcknowledged => ExtendLease(now, effects),

@@ -334,6 +334,10 @@ public abstract record KeeperCommand
         CopyWaitSet? WaitSet = null,
         IReadOnlyDictionary<string, string>? Notification = null) : KeeperCommand
     {
+        /// <summary>The claim continues an earlier branch, so it does not make the keeper accept a damaged log.</summary>
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+        public bool IsContinuation { get; init; }
+
         /// <summary>The lists that the daemon, which knows the nodes' names, adds to <see cref="Notification"/>.</summary>
         [JsonIgnore]
         public IReadOnlyList<NotifiedNodeList> NotifiedNodes { get; init; } = [];

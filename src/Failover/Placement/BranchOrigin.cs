@@ -14,7 +14,8 @@ namespace Membership.Failover;
 public sealed record BranchOrigin(ulong Branch, LogPosition Version, CopyId Copy)
 {
     /// <summary>Returns true if a node with this record has had no part in writes that were acknowledged without the copy.</summary>
-    internal bool Agrees(InSyncRecord record) => record.Branch == Branch && (!record.Version.IsAfter(Version) || record.InSync.Contains(Copy));
+    internal bool Agrees(InSyncRecord record) =>
+        record.Branch == Branch && (!record.Version.IsAfter(Version) || record.InSync.Contains(Copy));
 
     internal void Write(StateWriter writer)
     {

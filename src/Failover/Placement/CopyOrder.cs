@@ -10,7 +10,8 @@ public abstract record CopyOrder
     }
 
     /// <summary>Assigns the data to a new branch, under a new identity. An empty copy is initialized first.</summary>
-    public sealed record Claim(ulong Branch) : CopyOrder;
+    /// <param name="IsContinuation">The operator has not accepted a loss of writes, so a damaged log still prevents the promotion.</param>
+    public sealed record Claim(ulong Branch, bool IsContinuation = false) : CopyOrder;
 
     /// <summary>Promotes the copy if it still has this identity. The primary is closed: it acknowledges no write yet.</summary>
     public sealed record Promote(ulong RoleStart, ulong Identity) : CopyOrder;

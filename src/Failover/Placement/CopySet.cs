@@ -183,7 +183,8 @@ public sealed record CopySet(ResourceSpec Spec, IReadOnlyList<DataCopy> Copies, 
     }
 
     /// <summary>Returns a node whose copy may be promoted if an operator states that the <see cref="Unheard"/> have stayed down.</summary>
-    public NodeId? FindCopyForStatement() => Copies.FirstOrDefault(copy => BranchRule.CheckStatement(this, copy.Node, Unheard) is null)?.Node;
+    public NodeId? FindCopyForStatement() =>
+        Copies.FirstOrDefault(copy => BranchRule.CheckStatement(this, copy.Node, Unheard) is null)?.Node;
 
     /// <summary>Returns the number of bytes by which a secondary is behind, or null if it does not replicate.</summary>
     public ulong? FindLag(NodeId node) =>

@@ -25,7 +25,7 @@ internal interface IReplicatedData
     Task WaitForChangeAsync(CancellationToken cancellationToken);
 
     /// <inheritdoc cref="CopyAction.Claim"/>
-    Task ClaimAsync(ulong branch, CancellationToken cancellationToken);
+    Task ClaimAsync(KeeperCommand.OrderCopy order, CancellationToken cancellationToken);
 
     /// <inheritdoc cref="CopyAction.Promote"/>
     /// <param name="report">Reports why the promotion takes long.</param>

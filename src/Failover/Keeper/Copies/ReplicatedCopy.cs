@@ -294,7 +294,7 @@ internal sealed class ReplicatedCopy : IResource, IRoleCopy, ISchedulesChecks, I
 
     private Task CarryOutAsSecondaryAsync(KeeperCommand.OrderCopy order, CancellationToken cancellationToken)
     {
-        if (order.Action == CopyAction.Claim) return _data.ClaimAsync(order.Branch, cancellationToken);
+        if (order.Action == CopyAction.Claim) return _data.ClaimAsync(order, cancellationToken);
         if (order.Action == CopyAction.DiscardReplaced) return _data.DiscardReplacedAsync(cancellationToken);
         if (order is not { Action: CopyAction.Resume or CopyAction.Follow or CopyAction.Rebuild, Copy: { } primary })
             throw new ResourceException($"cannot carry out the order {order.Action} on a secondary");

@@ -101,7 +101,7 @@ internal sealed class DrbdData : IReplicatedData
     public Task WaitForChangeAsync(CancellationToken cancellationToken) => _changes.WaitAsync(_isSteady, cancellationToken);
 
     /// <summary>DRBD declares data up to date only through a forced promotion.</summary>
-    public async Task ClaimAsync(ulong branch, CancellationToken cancellationToken)
+    public async Task ClaimAsync(KeeperCommand.OrderCopy order, CancellationToken cancellationToken)
     {
         if (!(await _drbd.ReadStateAsync(cancellationToken)).IsUpToDate)
         {
@@ -112,7 +112,7 @@ internal sealed class DrbdData : IReplicatedData
             await DemoteAsync(TimeSpan.FromMilliseconds(_run.Record.StopTimeoutMs));
         }
 
-        _claimedBranch = branch;
+        _claimedBranch = order.Branch;
     }
 
     /// <summary>Without its peer, DRBD can be promoted only with the permit, so that is left to <see cref="WaitForAsync"/>.</summary>

@@ -89,7 +89,7 @@ internal sealed class PostgresData(RunContext run, KeeperServices services) : IR
         await (Server.Exited.IsCompleted ? pause : await Task.WhenAny(pause, Server.Exited));
     }
 
-    public async Task ClaimAsync(ulong branch, CancellationToken cancellationToken)
+    public async Task ClaimAsync(KeeperCommand.OrderCopy order, CancellationToken cancellationToken)
     {
         var replacement = Data.IsEmpty ? new DataReplacement(Data, _parts.Files, []) : null;
         var target = replacement?.Staging ?? Data;
@@ -105,10 +105,11 @@ internal sealed class PostgresData(RunContext run, KeeperServices services) : IR
 
         if (target.Database == 0) throw new ResourceException($"{target.Path} is not a PostgreSQL data directory");
         target.WriteMarker(new CopyMarker(
-            _parts.Settings.NodeId, target.Database, branch, CopyMarker.CreateIdentity(), target.ReadMarker() is { IsPromoting: true }));
+            _parts.Settings.NodeId, target.Database, order.Branch, CopyMarker.CreateIdentity(),
+            target.ReadMarker() is { IsPromoting: true }));
         replacement?.Commit(keepsForGood: false, run.Time.GetUtcNow());
         _parts.Managed.Close();
-        _isClaimed = true;
+        _isClaimed = !order.IsContinuation;
     }
 
     public async Task PromoteAsync(ulong identity, Action<CopyObservation> report, CancellationToken cancellationToken)

@@ -136,7 +136,8 @@ internal sealed class CopyTable
         for (var left = reader.ReadCount(4 * sizeof(ulong)); left > 0; left--)
         {
             var (name, record) = (reader.ReadString(), InSyncRecord.Read(ref reader));
-            table.Records[name] = new RecordEntry(record, reader.ReadNodeIds()) { Heirs = record.Origin is null ? [] : reader.ReadNodeIds() };
+            table.Records[name] =
+                new RecordEntry(record, reader.ReadNodeIds()) { Heirs = record.Origin is null ? [] : reader.ReadNodeIds() };
         }
 
         if (isDurable) return table;
@@ -144,7 +145,8 @@ internal sealed class CopyTable
         {
             table.Requests[reader.ReadString()] = new BranchRequest(reader.ReadNodeId(), reader.ReadUInt64(), reader.ReadNodeIds())
             {
-                Origin = reader.ProtocolVersion >= ProtocolFeatures.StayedDown && reader.ReadBoolean() ? BranchOrigin.Read(ref reader) : null,
+                Origin = reader.ProtocolVersion >= ProtocolFeatures.StayedDown
+                    && reader.ReadBoolean() ? BranchOrigin.Read(ref reader) : null,
             };
         }
 

@@ -62,8 +62,8 @@ internal static class CopySentences
         if (!set.IsCurrent)
             return (new(
                 ReasonCodes.RecordMayBeStale,
-                $"{WaitSentences.ListNodes(set.Unheard)} may have acknowledged writes alone, and is absent or has lost its state directory; "
-                + $"a copy is promoted when that node returns with its state; {DescribeStatement(set)}{force}"), true);
+                $"{WaitSentences.ListNodes(set.Unheard)} may have acknowledged writes alone, and is absent or has lost its state "
+                + $"directory; a copy is promoted when that node returns with its state; {DescribeStatement(set)}{force}"), true);
         var present = set.Copies.Where(copy => copy.IsReachable && record.HasNode(copy.Node)).ToList();
         if (present.Exists(copy => set.FindObstacle(copy.Node) is null)) return null;
         var notStarting = present.FindAll(copy => obstacles.Any(each => (each.Node, each.Kind) == (copy.Node, ObstacleKind.Standby)));

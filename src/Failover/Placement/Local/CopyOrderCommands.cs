@@ -11,7 +11,7 @@ internal static class CopyOrderCommands
     /// <param name="number">The number of the order, which increases within one start.</param>
     public static KeeperCommand.OrderCopy Create(string name, ulong start, ulong number, CopyOrder order) => order switch
     {
-        CopyOrder.Claim claim => new(name, start, number, CopyAction.Claim, Branch: claim.Branch),
+        CopyOrder.Claim claim => new(name, start, number, CopyAction.Claim, Branch: claim.Branch) { IsContinuation = claim.IsContinuation },
         CopyOrder.Promote promote => new(name, start, number, CopyAction.Promote, promote.RoleStart, new(0, promote.Identity)),
         CopyOrder.WaitFor wait => new(
             name, start, number, CopyAction.WaitFor, wait.RoleStart,

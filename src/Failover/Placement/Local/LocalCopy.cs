@@ -38,7 +38,7 @@ internal sealed class LocalCopy
     private void Claim(CopySet set, BranchRequest request, IFailoverEffects effects)
     {
         if (!request.Claimants.Contains(_self) || set.Primary is not null || request.Branch == _failedBranch) return;
-        var order = new CopyOrder.Claim(request.Branch);
+        var order = new CopyOrder.Claim(request.Branch, IsContinuation: request.Origin is not null);
         if (Channel.LastOrder != order && Status.Report.Branch != request.Branch) Channel.Send(order, effects);
         if (!Channel.IsIdle || _writer.IsProposing) return;
         if (Status.Report.Branch != request.Branch)
@@ -60,7 +60,7 @@ internal sealed class LocalCopy
         IsRebuildDue = false;
         if (permission != FollowPermission.Rebuild)
         {
-            var claim = new CopyOrder.Claim(record.Branch);
+            var claim = new CopyOrder.Claim(record.Branch, IsContinuation: true);
             if (set.MayJoinBranch(_self, Status.Report) && Channel.IsIdle && Channel.LastOrder != claim) Channel.Send(claim, effects);
             if (set.IsDiverged(Status.Report)) return;
 

@@ -88,7 +88,8 @@ public sealed class CopyCommandChecks(Func<NodeId, string> getNodeName)
         if (role.IsHeld || role.IsStopped)
             throw Refuse(
                 role.IsHeld ? "RESOURCE_HELD" : "RESOURCE_STOPPED", name,
-                $"{name} is {(role.IsHeld ? "on hold" : "stopped")}. Run `mbr resource {(role.IsHeld ? "release" : "start")} {name}` first.");
+                $"{name} is {(role.IsHeld ? "on hold" : "stopped")}. "
+                + $"Run `mbr resource {(role.IsHeld ? "release" : "start")} {name}` first.");
         return set;
     }
 

@@ -33,8 +33,9 @@ internal static class BlockedResourceProblems
                 problem,
                 $"No member has room for {name}. Bring an absent node back, stop a resource that needs the same capacity, or raise has:.",
                 $"mbr why {name}");
-        if (root is { Code: ReasonCodes.RecordMayBeStale, CopySet: { } set } && set.FindCopyForStatement() is { } copy)
-            return AdviseOnUnheardNodes(facts, set, facts.NameOf(copy), problem);
+        if (root is { Code: ReasonCodes.RecordMayBeStale, CopySet: { } set }
+            && CopyProblems.AdviseOnUnheardNodes(facts, set, problem) is { } statement)
+            return statement;
 
         // Nothing is fenced for a resource that no member may run.
         if (root.LostWith is { } lost)
@@ -88,20 +89,13 @@ internal static class BlockedResourceProblems
     private static Problem AdviseOnProbes(ProblemFacts facts, string name, List<NodeId> nodes, Problem problem)
     {
         var steps = nodes.GroupBy(node => IsMember(facts, node), facts.NameOf).Select(
-            same => same.Key ? $"Repair its probe on {NameListFormatter.Join([.. same])}." : $"Bring {NameListFormatter.Join([.. same])} back.");
+            same => same.Key
+                ? $"Repair its probe on {NameListFormatter.Join([.. same])}."
+                : $"Bring {NameListFormatter.Join([.. same])} back.");
         var skip = $"mbr resource start {name}{string.Concat(nodes.Select(node => $" --without {facts.NameOf(node)}"))}";
         return With(
             problem, $"{string.Join(' ', steps)} Or, if you are certain that {name} is not running there, run `{skip}`.",
             $"mbr why {name}");
-    }
-
-    private static Problem AdviseOnUnheardNodes(ProblemFacts facts, CopySet set, string node, Problem problem)
-    {
-        var (name, absent) = (set.Spec.Name, set.Unheard.Select(facts.NameOf).ToList());
-        return With(
-            problem,
-            $"Bring {NameListFormatter.Join(absent)} back. Or, if you are certain that {name} has not run there without {node}, state that.",
-            $"mbr resource promote {name} {node}{string.Concat(absent.Select(static each => $" --stayed-down {each}"))}");
     }
 
     private static Problem? FindStandbyAdvice(ProblemFacts facts, ResourceStatus resource, Problem problem)

@@ -126,7 +126,7 @@ internal sealed class ResourceApi(
         if (!Current.State.IsPrimary) throw ResourceOperationSubmitter.CreateNotQuorateError();
         NodeId[] stayedDown = [.. request.StayedDown.Distinct().Select(FindNode).Order()];
         if (stayedDown.Length > 0 && request.LoseWrites)
-            throw RichError.Of(StatusCode.InvalidArgument, "INVALID_ARGUMENT", "stayed_down and lose_writes exclude each other.").ToException();
+            throw ApiErrors.InvalidArgument("RESOURCE_ACTION", "stayed_down and lose_writes exclude each other");
         if (stayedDown.Length > 0) _copyChecks.CheckStatement(role, node, stayedDown, getQuorum()?.ProtocolVersion ?? 0);
         else _copyChecks.CheckPromotion(role, node, request.LoseWrites);
         var known = await operations.SubmitAsync(

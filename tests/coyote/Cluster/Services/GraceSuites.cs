@@ -22,6 +22,8 @@ internal static class GraceSuites
             "resource-grace", "I96: a resource starts elsewhere only after its own grace", OutlastOwnGrace),
         new ServiceSetup(WithGrace(Majority, PairWithWitness)) { OtherResources = [Script with { Grace = null }] }.CreateSuite(
             "orderly-stop", "I97: clean stops of all nodes kill no resource", StopAllNodes),
+        new ServiceSetup(WithGrace(Pair, PairWithStartWait)).CreateSuite(
+            "last-node-restarts", "I51, I114: the last node of a pair restarts its daemon while its peer boots", RestartLastNode),
     ];
 
     private static SimulatedClusterOptions[] WithGrace(params SimulatedClusterOptions[] quorums) =>
@@ -43,6 +45,23 @@ internal static class GraceSuites
         scenario.Expect("I81: the node does not return", scenario.IsSettled);
         run.AfterEachStep = null;
         foreach (var host in run.Hosts) scenario.AssertNeverFenced(host, "the disturbance ended within the grace");
+    }
+
+    private static void RestartLastNode(ServiceScenario scenario)
+    {
+        var (run, last) = (scenario.Run, scenario.Boot());
+        var peer = scenario.ChooseOther(last);
+        run.RunNow(peer.StopCleanly);
+        scenario.Expect("I60: the peer does not stop", () => !peer.IsRunning && last.ServesResource(Database));
+        run.AdvanceTime(3 * Second);
+        if (run.Choose()) run.RunNow(() => run.Isolate(peer));
+        scenario.Interleave(last, last.StopForRestart);
+        if (run.Choose()) scenario.Interleave(peer, () => peer.Start(hasDisk: true));
+        scenario.Expect("I60: the daemon does not leave", () => !last.IsRunning);
+        run.AdvanceTime(run.Choose(3) * 4 * Second);
+        scenario.Interleave(last, () => last.Start(hasDisk: true));
+        var isInterrupted = scenario.TryAwait(2 * (long)Grace.TotalNanoseconds, () => !last.RunsService(Database));
+        run.Assert(!isInterrupted, $"I114: the restart of its daemon stopped the service on node {last.Id}");
     }
 
     private static void OutlastOwnGrace(ServiceScenario scenario)

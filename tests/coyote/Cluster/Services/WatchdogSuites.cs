@@ -1,4 +1,5 @@
 using Membership.Exploration.Cluster.Suites;
+using Membership.Failover;
 using static Membership.Exploration.Cluster.Services.QuorumSetups;
 using static Membership.Exploration.Cluster.Services.ServiceScenario;
 
@@ -20,6 +21,8 @@ internal static class WatchdogSuites
         Setup.CreateSuite(
             "watchdog-and-restart", Safety + "; the wait begins after the restart lease, and a timely restart resets no node (I60)",
             RestartDaemon),
+        Setup.CreateSuite(
+            "watchdog-and-power-cut", Safety + "; a stored timeout is that of the start, also if it has just changed", CutPowerOfOthers),
     ];
 
     private static void LoseOwner(ServiceScenario scenario)
@@ -46,6 +49,23 @@ internal static class WatchdogSuites
         }
 
         run.AdvanceTime(run.Choose(4) * ServiceSetup.WatchdogTimeout);
+    }
+
+    private static void CutPowerOfOthers(ServiceScenario scenario)
+    {
+        var run = scenario.Run;
+        scenario.Boot();
+        scenario.Command(ResourceAction.Stop);
+        scenario.Expect("I60: the service does not stop", () => !run.Hosts.Any(static host => host.RunsService(Database)));
+        scenario.Command(ResourceAction.Start);
+        foreach (var host in run.Hosts) scenario.Interleave(host, () => host.ReplaceWatchdog(4 * ServiceSetup.WatchdogTimeout));
+        scenario.Expect("I60: the service does not start", () => run.Hosts.Any(static host => host.RunsService(Database)));
+        var owner = run.Hosts.Single(static host => host.RunsService(Database));
+        run.RunNow(() => owner.FreezeKeeper(20 * Second));
+        run.RunNow(() => run.Isolate(owner));
+        foreach (var host in run.Hosts.Where(host => host != owner)) run.RunNow(host.LosePower);
+        foreach (var host in run.Hosts.Where(host => host != owner)) scenario.Interleave(host, () => host.Start(hasDisk: true));
+        scenario.ExpectTakeoverFrom(owner, "I113");
     }
 
     private static void RestartDaemon(ServiceScenario scenario)

@@ -94,7 +94,8 @@ public sealed class ReplicatedDatabase
     internal void CheckRewind(VirtualCopy copy, VirtualCopy primary)
     {
         if (_acknowledgedByBranch.Values.Any(writes => copy.Data.Includes(writes) && !primary.Data.Includes(writes)))
-            throw new InvariantViolationException("I115", $"node {copy.Host.Id} is rewound, although the primary lacks its acknowledged writes");
+            throw new InvariantViolationException(
+                "I115", $"node {copy.Host.Id} is rewound, although the primary lacks its acknowledged writes");
     }
 
     /// <summary>Records that a primary has acknowledged the first writes of its log.</summary>

@@ -44,6 +44,15 @@ public sealed partial class SimulatedHost
     /// <summary>Makes this host's fence devices unresponsive for the given time in nanoseconds.</summary>
     public void DisableFenceDevices(long duration) => Outlets?.MakeUnresponsive(duration);
 
+    /// <summary>Configures a watchdog with a longer timeout. Does nothing unless the keeper is idle and the daemon can report it.</summary>
+    public void ReplaceWatchdog(long timeout)
+    {
+        if (Watchdog is not { } watchdog || Keeper.IsUnavailable || timeout < watchdog.Timeout.TotalNanoseconds) return;
+        if (GetAwakeNode() is not { HoldsNoResources: true }) return;
+        watchdog.SetTimeout(timeout);
+        DeliverToNode(DaemonGeneration, node => node.OnWatchdog(LocalTime, watchdog.Timeout, this));
+    }
+
     /// <summary>Powers the host on manually, as an operator on site would.</summary>
     public void PowerOnManually() => Outlets?.PowerOnManually();
 

@@ -21,6 +21,12 @@ internal sealed class SimulatedWatchdog(SimulatedCluster world, SimulatedHost ho
         if (!_isCheckScheduled) ScheduleExpiryCheck();
     }
 
+    public void SetTimeout(long nanoseconds)
+    {
+        timeout = nanoseconds;
+        if (IsArmed) Feed();
+    }
+
     /// <summary>Disarms the watchdog when the host loses power.</summary>
     public void Disarm() => _resetsAt = long.MaxValue;
 

@@ -62,6 +62,7 @@ internal sealed class FencingWorkload(SimulationRun run) : Workload(run)
             if (!isOn) World.RecordFencingRequest(node);
             step.Console().SubmitOperatorCommand(new Operation.PowerCommand(node, isOn));
         });
+        Schedule.Every("new-watchdog", 5, 30, share: 0.15, static step => step.Host().ReplaceWatchdog(step.Time("timeout", 5, 25)));
         Schedule.Every("locks-wait", 3, 20, share: 0.2, static step =>
         {
             var (host, areWaiting) = (step.Console(), step.Flag("begins", 0.6));

@@ -36,7 +36,4 @@ internal sealed class HostHistory
 
     /// <summary>The last time at which a primary did not wait for this copy.</summary>
     public long UnawaitedAt { get; set; }
-
-    /// <summary>The last time at which this host was not acknowledging writes alone.</summary>
-    public long NotAloneAt { get; set; }
 }

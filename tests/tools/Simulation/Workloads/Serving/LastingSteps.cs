@@ -11,7 +11,9 @@ namespace Membership.Simulation.Workloads;
 /// <summary>The faults and operator actions of <see cref="ServingWorkload"/>. Each lasts until another step undoes it.</summary>
 internal sealed class LastingSteps(SimulationRun run, ObservedHosts observed)
 {
-    /// <summary>What a host does after all have stopped: it boots, stays off, hangs in its boot, or runs with or without its daemon.</summary>
+    /// <summary>
+    /// What a host does after all have stopped: it boots, stays off, hangs in its boot, or runs with or without its daemon.
+    /// </summary>
     private const string Fates = "bohds";
 
     private static readonly string[] Kinds =
@@ -124,6 +126,7 @@ internal sealed class LastingSteps(SimulationRun run, ObservedHosts observed)
         var order = step.Text("order", "", random => kind == "one-by-one" ? DrawOrder(random) : "");
         var hosts = run.Hosts.OrderBy(host => order.IndexOf($"{host.Id}", StringComparison.Ordinal)).ToList();
         var (restartsWitness, wasWhole) = (run.Witness is not null && step.Flag("witness-too", 0.5), observed.IsWhole);
+        var pause = kind == "one-by-one" ? step.Time("pause", 0.1, 15, plain: 0, share: 0.5) : 0;
         if (kind == "cluster-stop" && hosts.Find(static host => host.Node is { Quorum.IsQuorate: true }) is { } console)
         {
             console.StopCluster();
@@ -136,6 +139,7 @@ internal sealed class LastingSteps(SimulationRun run, ObservedHosts observed)
             if (kind != "blackout") Stop(host);
             if (GetFate(host) is 'b' or 'o') PowerOff(host, kind == "blackout" ? null : PowerStatus.Off);
             if (GetFate(host) == 'h') PowerOff(host, PowerStatus.On);
+            observed.Wait(pause);
         }
 
         if (wasWhole) CheckCopiesAreLevel(kind == "one-by-one" ? hosts[^CountLastQuorum()..] : hosts);
@@ -147,14 +151,16 @@ internal sealed class LastingSteps(SimulationRun run, ObservedHosts observed)
         char GetFate(SimulatedHost host) => fates.PadRight(run.Hosts.Count, 'b')[host.NodeIndex];
     }
 
-    private string DrawOrder(SeededRandom random) => string.Concat(run.Hosts.Select(static host => host.Id).OrderBy(_ => random.NextUInt64()));
+    private string DrawOrder(SeededRandom random) =>
+        string.Concat(run.Hosts.Select(static host => host.Id).OrderBy(_ => random.NextUInt64()));
 
     private int CountLastQuorum() => run.Quorum is { Mode: QuorumMode.TwoNode } or { WitnessVotes: > 0 } ? 1 : (run.Hosts.Count / 2) + 1;
 
     /// <summary>The oracle would accept any outage whose data is elsewhere, so it cannot see a stop that leaves a copy behind.</summary>
     private void CheckCopiesAreLevel(List<SimulatedHost> lastQuorum)
     {
-        if (lastQuorum.Find(host => !observed.HasAllWrites(host) && !observed[host].IsStandby) is { } behind)
+        if (lastQuorum.Find(host => !observed.HasAllWrites(host) && observed[host] is { IsStandby: false, OutOfStep: not Verdict.JustPromoted })
+            is { } behind)
             throw new InvariantViolationException("I113", $"the primary has acknowledged writes without node {behind.Id} during the stop");
     }
 

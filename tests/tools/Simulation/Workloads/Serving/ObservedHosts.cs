@@ -15,6 +15,7 @@ internal sealed class ObservedHosts(SimulationRun run, ReplicatedDatabase? datab
     private readonly HostHistory[] _histories = [.. run.Hosts.Select(static _ => new HostHistory())];
     private (long Count, long At) _acknowledged;
     private long _apartAt;
+    private long _noSolePrimaryAt;
     private SimulatedHost? _primary;
 
     public ReplicatedDatabase? Database => database;
@@ -61,7 +62,9 @@ internal sealed class ObservedHosts(SimulationRun run, ReplicatedDatabase? datab
 
     public bool HasAllWrites(SimulatedHost host) => database is null || database.HasAllWrites(database.GetCopy(host.Id));
 
-    /// <summary>Returns true if these nodes must not be quorate, because all of them have started after a pause and some are missing.</summary>
+    /// <summary>
+    /// Returns true if these nodes must not be quorate, because all of them have started after a pause and some are missing.
+    /// </summary>
     public bool MustWaitForAll(IReadOnlyCollection<SimulatedHost> side) =>
         run.Quorum is { WaitForAll: true, WaitForAllTimeout.Ticks: 0 } && !IsWaitCancelled && side.Count < run.Hosts.Count
         && side.All(host => this[host].HasJustResumed);
@@ -108,19 +111,18 @@ internal sealed class ObservedHosts(SimulationRun run, ReplicatedDatabase? datab
         var primary = quorate.Find(static host => host.Copy is { IsPrimary: true });
         var isNew = primary is not null && primary != _primary;
         _primary = run.Hosts.FirstOrDefault(host => (host == primary || host == _primary) && host.Copy is { IsPrimary: true });
+        var members = primary is null ? [] : ListMembers(primary);
+        if (members.Count != 1 || Now - _acknowledged.At > Second / 2) _noSolePrimaryAt = Now;
         if (primary is not { Copy: { } open }) return;
-        var members = ListMembers(primary);
         foreach (var host in run.Hosts)
         {
             var history = this[host];
-            if (host != primary && (isNew || !open.WaitsFor(host.Id))) history.UnawaitedAt = Now;
-            if (host != primary || members.Count > 1 || Now - _acknowledged.At > Second / 2) history.NotAloneAt = Now;
+            if (host != primary && (isNew || !open.WaitsFor(host.Id) || !members.Contains(host))) history.UnawaitedAt = Now;
             history.HasBeenSolePrimary = host == primary && members.Count == 1
-                && (history.HasBeenSolePrimary || Now - history.NotAloneAt >= RecordTime);
+                && (history.HasBeenSolePrimary || Now - _noSolePrimaryAt >= RecordTime);
             history.OutOfStep = !members.Contains(host) ? Verdict.MayLackWrites
                 : host == primary || (Now - history.UnawaitedAt >= RecordTime && open.WaitsFor(host.Id)) ? null
                 : history.OutOfStep ?? (isNew ? Verdict.JustPromoted : null);
-            if (history.OutOfStep == Verdict.MayLackWrites && !members.Contains(host)) history.UnawaitedAt = Now;
         }
     }
 }

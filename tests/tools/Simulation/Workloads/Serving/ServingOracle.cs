@@ -6,7 +6,7 @@ using Membership.Virtual;
 namespace Membership.Simulation.Workloads;
 
 /// <summary>Whether survivors must serve. From <see cref="StartsAlone"/> on, these are the named waits of guarantees.md.</summary>
-internal enum Verdict
+public enum Verdict
 {
     Serves,
     NoMajority,
@@ -29,7 +29,9 @@ internal sealed class ServingOracle(SimulationRun run, ObservedHosts observed)
 
     private bool IsPair => run.Quorum.Mode == QuorumMode.TwoNode;
 
-    /// <summary>Returns <see cref="Verdict.Serves"/> if some partition must run the resource, and otherwise the best one's reason.</summary>
+    /// <summary>
+    /// Returns <see cref="Verdict.Serves"/> if some partition must run the resource, and otherwise the best one's reason.
+    /// </summary>
     public Verdict Judge(string resource)
     {
         var running = run.Hosts.Where(static host => host.IsRunning).ToLookup(host => observed[host].IsCut);

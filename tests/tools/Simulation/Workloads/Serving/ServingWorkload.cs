@@ -7,10 +7,14 @@ using Membership.Virtual;
 
 namespace Membership.Simulation.Workloads;
 
-/// <summary>A few faults and operator actions, none of which is repaired. The survivors must serve unless a named wait applies (I113).</summary>
+/// <summary>
+/// A few faults and operator actions, none of which is repaired. The survivors must serve unless a named wait applies (I113).
+/// </summary>
 internal sealed class ServingWorkload(SimulationRun run) : Workload(run)
 {
-    /// <summary>The values of the setting <c>proof</c>: a switched outlet, a device that fails with its host and a watchdog, and so on.</summary>
+    /// <summary>
+    /// The values of the setting <c>proof</c>: a switched outlet, a device that fails with its host and a watchdog, and so on.
+    /// </summary>
     public static readonly string[] Proofs = ["device", "none", "bmc", "watchdog"];
 
     /// <summary>Covers the two minutes before a node fences one that it has not met, and the fencing itself.</summary>

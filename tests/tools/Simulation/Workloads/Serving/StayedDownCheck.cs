@@ -18,10 +18,11 @@ internal sealed class StayedDownCheck(SimulationRun run, ObservedHosts observed,
             return;
         var absent = run.Hosts.Where(host => host != survivor).ToList();
         Exclude(survivor, absent);
-        if (GetSet(survivor) is not { IsCurrent: false, Primary: null } set || !set.Record!.HasNode(survivor.Id)) return;   // not null: promoted
+        if (GetSet(survivor) is not { IsCurrent: false, Record: { } record } set || !record.HasNode(survivor.Id)) return;
 
         // A primary that went on alone may have acknowledged no write, and the statement is false all the same.
-        var (losesWrites, isTrue) = (!observed.HasAllWrites(survivor), observed[survivor].OutOfStep is null);
+        var losesWrites = !observed.HasAllWrites(survivor);
+        var isTrue = observed[survivor] is { OutOfStep: null, WitnessVotedWithout: false };
         if (losesWrites) database.MayLoseWritesOn.Add(survivor.Id);
         survivor.SubmitOperatorCommand(new Operation.Promote(Name, survivor.Id, MayLoseWrites: false) { StayedDown = set.Unheard });
         Expect("the statement has not started the database", () => observed.ListDown().Count == 0);

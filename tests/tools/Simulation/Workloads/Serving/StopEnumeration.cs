@@ -18,11 +18,20 @@ internal static class StopEnumeration
         (from cluster in Clusters
          from load in (string[])["", "copies yes"]
          from proof in ServingWorkload.Proofs
-         from stop in ListOrders("123"[..cluster.Nodes]).Select(static order => $"one-by-one order={order}").Concat(["cluster-stop", "blackout"])
+         from stop in ListStops(cluster.Nodes)
          from fates in ListFates(cluster.Nodes)
          from witness in cluster.Witness
          select $"workloads serving\n{cluster.Settings}\n{load}\nproof {proof}\n- step do={stop} fates={fates} {witness}\n- stayed-down")
         .Select((text, index) => Plan.Parse($"seed {firstSeed + (ulong)index}\n{(index % 3 == 0 ? "slow-stops yes" : "")}\n{text}"));
+
+    private static IEnumerable<string> ListStops(int nodes) =>
+    [
+        "cluster-stop",
+        "blackout",
+        .. from order in ListOrders("123"[..nodes])
+           from pause in (string[])["", "pause=8"]
+           select $"one-by-one order={order} {pause}",
+    ];
 
     private static IEnumerable<string> ListOrders(string nodes) => nodes.Length == 1
         ? [nodes]
