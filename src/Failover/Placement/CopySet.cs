@@ -145,7 +145,10 @@ public sealed record CopySet(ResourceSpec Spec, IReadOnlyList<DataCopy> Copies, 
         {
             if (Primary is null || Record is not { } record || !Spec.Capabilities.KeepsInSyncSet) return false;
             var reachable = Copies.Count(copy => copy.IsReachable && GetSyncState(copy) == SyncState.InSync);
-            var needsNewRecord = reachable < record.InSync.Count || record.RoleStart != Primary.StartNumber;
+
+            // A copy stays among the authors for as long as the primary may wait for it.
+            var needsNewRecord = reachable < record.InSync.Count || record.RoleStart != Primary.StartNumber
+                || record.Authors.Any(node => FindCopy(node) is { IsReachable: false });
             return reachable < Replication.MinInSync || (needsNewRecord && !(IsCurrent && CanStoreRecord)) || CommitWait is not null;
         }
     }

@@ -44,6 +44,9 @@ public sealed class VirtualWitness
     /// <summary>The members of the ring that had the votes last; empty before the first grant.</summary>
     public IReadOnlyList<Totem.ViewMember> GrantMembers => _persistedGrant?.Members ?? [];
 
+    /// <summary>False from a restart until the witness has sent its first grant.</summary>
+    public bool HasGrantedSinceStart { get; private set; }
+
     private Instant Now => new(_world.Now + 1_000_000_000_000); // offset, so that instants before the start of the run are not negative
 
     /// <summary>Sets whether a node can reach the witness.</summary>
@@ -64,7 +67,7 @@ public sealed class VirtualWitness
         foreach (var client in _clients) DropSession(client);
         if (!hasDisk) _persistedGrant = null;
         if (!hasDisk) _world.Exemptions.OnStateLost();
-        _arbiter = new WitnessClusterState(Now, _persistedGrant);
+        (_arbiter, HasGrantedSinceStart) = (new WitnessClusterState(Now, _persistedGrant), false);
     }
 
     /// <summary>
@@ -228,6 +231,7 @@ public sealed class VirtualWitness
         }
 
         lease.OnResponse(Now, response);
+        HasGrantedSinceStart |= response.Granted;
         NotifyNode(client, lease);
     }
 

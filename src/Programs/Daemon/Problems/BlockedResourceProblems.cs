@@ -113,7 +113,8 @@ internal static class BlockedResourceProblems
         if (state.LeftCleanly.Contains(lost))
             return With(
                 problem with { NodeToRunCommandOn = node },
-                $"{node} was stopped cleanly, but {name} may still be running there. Start membershipd on {node}.",
+                $"{node} was stopped cleanly, but {name} may still be running there. Start membershipd on {node}. "
+                + $"If that host cannot be started, power it off and run `mbr node confirm-down {node}`.",
                 "systemctl start membershipd");
         var canBeFenced = state.Fencing.Any(each => each.Node == lost && (each.Capabilities.Count > 0 || each.Watchdog > TimeSpan.Zero));
         return With(

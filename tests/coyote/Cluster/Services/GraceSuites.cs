@@ -55,11 +55,13 @@ internal static class GraceSuites
         scenario.Expect("I60: the peer does not stop", () => !peer.IsRunning && last.ServesResource(Database));
         run.AdvanceTime(3 * Second);
         if (run.Choose()) run.RunNow(() => run.Isolate(peer));
+        if (run.Choose()) run.RunNow(() => peer.Start(hasDisk: true));
         scenario.Interleave(last, last.StopForRestart);
-        if (run.Choose()) scenario.Interleave(peer, () => peer.Start(hasDisk: true));
         scenario.Expect("I60: the daemon does not leave", () => !last.IsRunning);
+        if (run.Choose()) run.RunNow(() => peer.Start(hasDisk: true));
         run.AdvanceTime(run.Choose(3) * 4 * Second);
-        scenario.Interleave(last, () => last.Start(hasDisk: true));
+        run.RunNow(() => last.Start(hasDisk: true));
+        run.Explore(20);
         var isInterrupted = scenario.TryAwait(2 * (long)Grace.TotalNanoseconds, () => !last.RunsService(Database));
         run.Assert(!isInterrupted, $"I114: the restart of its daemon stopped the service on node {last.Id}");
     }

@@ -34,8 +34,9 @@ public sealed class ServingTests(ITestOutputHelper output)
     [InlineData(Pair + ";wait-for-all-timeout 3", "blackout fates=hb", Verdict.NoProof)]
     [InlineData("proof none", "blackout fates=obb", Verdict.NoProof)]
     [InlineData(Witness + ";proof bmc", "shutdown node=2;blackout fates=ob", Verdict.WitnessVotedLast)]
-    [InlineData(Witness, "cluster-stop fates=hb witness-too=yes", Verdict.StoppedCleanly)]
+    [InlineData(Pair + ";wait-for-all-timeout 3", "one-by-one order=12 fates=hb", Verdict.StoppedCleanly)]
     [InlineData(Witness + Copies, "cluster-stop fates=bo witness-too=yes", Verdict.WitnessRestarted)]
+    [InlineData(Witness + Copies, "witness-restart;cut node=2 after=1.654", Verdict.WitnessRestarted)]
     public void Survivors_wait(string settings, string steps, Verdict wait) => Assert.Equal($"{wait}", Play(settings, steps));
 
     [Theory]

@@ -82,7 +82,7 @@ internal sealed class ObservedHosts(SimulationRun run, ReplicatedDatabase? datab
     {
         var quorate = run.Hosts.Where(static host => host.Node is { Quorum.IsQuorate: true }).ToList();
         foreach (var host in quorate) SampleQuorate(host, this[host]);
-        if (!run.Hosts.All(run.IsSettled)) _apartAt = Now;
+        if (!run.Hosts.All(run.IsSettled) || run.Witness is { HasGrantedSinceStart: false }) _apartAt = Now;
         foreach (var host in run.Hosts)
         {
             var history = this[host];
@@ -112,7 +112,8 @@ internal sealed class ObservedHosts(SimulationRun run, ReplicatedDatabase? datab
         var isNew = primary is not null && primary != _primary;
         _primary = run.Hosts.FirstOrDefault(host => (host == primary || host == _primary) && host.Copy is { IsPrimary: true });
         var members = primary is null ? [] : ListMembers(primary);
-        if (members.Count != 1 || Now - _acknowledged.At > Second / 2) _noSolePrimaryAt = Now;
+        var isAlone = members.Count == 1 && !run.Hosts.Any(host => primary?.Copy?.WaitsFor(host.Id) == true);
+        if (!isAlone || Now - _acknowledged.At > Second / 2) _noSolePrimaryAt = Now;
         if (primary is not { Copy: { } open }) return;
         foreach (var host in run.Hosts)
         {

@@ -68,9 +68,7 @@ internal sealed class ServingOracle(SimulationRun run, ObservedHosts observed)
     private Verdict JudgeProof(HostHistory survivor, SimulatedHost absent)
     {
         var other = observed[absent];
-        var mayHaveActed = IsPair
-            ? !other.LeftCleanly || survivor.HasPausedSinceMeeting
-            : survivor.WitnessVotedWithout || survivor.WitnessHasRestarted;
+        var mayHaveActed = IsPair ? !other.LeftCleanly || survivor.HasPausedSinceMeeting : survivor.WitnessVotedWithout;
         if (!mayHaveActed && !other.WasOwner) return Verdict.Serves;
         return absent.PowerStatus switch
         {

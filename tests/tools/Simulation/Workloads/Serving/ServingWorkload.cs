@@ -86,6 +86,8 @@ internal sealed class ServingWorkload(SimulationRun run) : Workload(run)
     {
         var (oracle, began) = (new ServingOracle(Run, Observed), World.Now);
         Observed.Wait(Bound, () => World.Now - began >= SteadyTime && (World.Now - Observed.LastOutageAt >= SteadyTime || IsHopeless()));
+        if (Observed.ListDown().Find(name => Hosts.Any(host => IsReportedAsServing(host, name))) is { } misreported)
+            throw new InvariantViolationException("I61", $"{misreported} is down, but its status is that it runs");
         var verdicts = Observed.ListDown().ConvertAll(name => (Name: name, Verdict: oracle.Judge(name)));
         if (verdicts.Find(static each => each.Verdict == Verdict.Serves).Name is not { } down)
             return verdicts.Select(static each => each.Verdict).DefaultIfEmpty().Max();
@@ -96,6 +98,10 @@ internal sealed class ServingWorkload(SimulationRun run) : Workload(run)
         bool IsHopeless() => World.Now - began >= 2 * SteadyTime && Observed.ListDown() is [_, ..] names
             && names.TrueForAll(name => oracle.Judge(name) is Verdict.NoMajority or Verdict.AllInStandby or Verdict.StartsAlone);
     }
+
+    private static bool IsReportedAsServing(SimulatedHost host, string name) =>
+        host.Node?.Resources is { IsPrimary: true } state && state.Resources.Any(
+            each => each.Spec.Name == name && each is { State: ResourceState.Running, Code: not ReasonCodes.WritesBlocked });
 
     private static string? Describe(SimulatedHost host, string name) => host.Node is { Quorum: { IsQuorate: false } quorum }
         ? quorum.Reason.ToString()
