@@ -100,4 +100,7 @@ public static class ProtocolFeatures
 
     /// <summary>A daemon counts the votes before it releases anything. If the quorum ends, stops are ordered across nodes.</summary>
     public const uint StopOrderAcrossNodes = ProtocolVersions.V7;
+
+    /// <summary>A hold remembers its node, and keeps the resource's group there after its grant has ended.</summary>
+    public const uint HoldsKeepNode = ProtocolVersions.V7;
 }

@@ -91,6 +91,9 @@ public sealed record ResourceStatus(
     /// <summary>The last stop that the cluster decided on; null if there was none since all nodes last started.</summary>
     public RecordedStop? LastStop { get; init; }
 
+    /// <summary>The node on which a hold keeps the resource and what it depends on; null if there is none.</summary>
+    public NodeId? HeldOn { get; init; }
+
     /// <summary>The resource on hold that stands on this one and so keeps it from stopping; null if there is none.</summary>
     public string? PinnedBy { get; init; }
 

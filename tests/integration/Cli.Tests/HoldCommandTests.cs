@@ -50,6 +50,17 @@ public sealed class HoldCommandTests
         Assert.Equal(["data", "db", "ip"], _changed);
     }
 
+    [Fact]
+    public async Task Release_of_a_node_includes_what_a_hold_keeps_there_after_a_reboot()
+    {
+        var resource = _table.Resources[0];
+        (resource.Held, resource.HeldOn, resource.State, resource.Owner, resource.Wanted) = (true, 1, ResourceState.Stopped, 0, 0);
+
+        var run = await Run("resource release --node n1 --wait 0");
+
+        Assert.Equal((0, resource.Name), (run.ExitCode, string.Join(' ', _changed)));
+    }
+
     [Theory]
     [InlineData("node-standby:n2", "mail")]
     [InlineData("commands-unknown:n2", "data mail db ip")]

@@ -57,6 +57,7 @@ internal sealed class InstanceStatusBuilder(
             IsRemoved = activity.IsRemoved,
             Servers = record.Servers,
             LastStop = record.LastStop,
+            HeldOn = record.HeldOn,
             PinnedBy = _stops.Pins.GetValueOrDefault(entry)?.Name,
             RootCause = finding.AwaitedInstance,
             RenamedFrom = record.RenamedFrom,
@@ -197,7 +198,7 @@ internal sealed class InstanceStatusBuilder(
             return new Finding(ResourceState.Blocked, null, placed, NeedsOperator: transition is null)
             {
                 AwaitedNode = FindNodeNeedingProof(activity),
-                AwaitedInstance = wish.Cause == PlacementCause.LeaderNotPlaced ? entry.Instance.Leader?.Name : null,
+                AwaitedInstance = wish.Cause == PlacementCause.LeaderNotPlaced ? entry.Instance.Leader?.Name : FindHoldInTheWay(wish),
             };
         }
 
@@ -213,6 +214,11 @@ internal sealed class InstanceStatusBuilder(
             AwaitedInstance = FindAwaitedInstance(entry, wait),
         };
     }
+
+    /// <summary>Returns the follower whose hold keeps the group on an absent node, or null.</summary>
+    private string? FindHoldInTheWay(Wish wish) => wish.Obstacles
+        .Select(static obstacle => obstacle is { Kind: ObstacleKind.HeldElsewhere, Detail: string held } ? held : null)
+        .FirstOrDefault(held => held is not null && catalog.Find(held)?.Record.HeldOn is { } node && !Nodes.IsMember(node));
 
     /// <summary>Returns true if a mount waits for a service that the cluster may not stop.</summary>
     private bool IsBlockedByUser(in StartWait wait)
@@ -265,8 +271,10 @@ internal sealed class InstanceStatusBuilder(
         }
 
         var isDown = activity is { IsHeld: true, IsRemoved: false } && !entry.Record.IsStopped;
-        var reason = isDown ? new(ReasonCodes.HeldNotRunning, "it is on hold and is not active on any node") : placed;
-        return new Finding(ResourceState.Stopped, null, reason);
+        var text = entry.Record.HeldOn is { } heldOn
+            ? (NodeText)$"it is on hold on node {heldOn}, and is not active on any node"
+            : "it is on hold and is not active on any node";
+        return new Finding(ResourceState.Stopped, null, isDown ? new(ReasonCodes.HeldNotRunning, text) : placed);
     }
 
     /// <summary>Describes an instance as running on the first member on which a probe has found it. Null if there is none.</summary>

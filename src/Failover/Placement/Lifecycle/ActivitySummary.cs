@@ -65,6 +65,11 @@ internal static class ActivitySummary
         {
             if (catalog[follower].Activity is { IsHeld: true, ActiveGrant: { IsStopping: false, Node: var node } } && head.MayRunOn(node))
                 return (follower.Name, node);
+
+            // A member of a set needs nothing of the others, so they need not wait for its node.
+            if (catalog[follower].Record.HeldOn is { } heldOn && follower != head && !catalog.IsIndependent(follower)
+                && head.MayRunOn(heldOn))
+                return (follower.Name, heldOn);
         }
 
         return null;

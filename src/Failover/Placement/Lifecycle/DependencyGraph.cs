@@ -101,7 +101,8 @@ internal readonly struct DependencyGraph(InstanceCatalog catalog)
         {
             if (!held.Activity.IsHeld) continue;
             var nodes = held.Activity.GetNodesInDoubt(DoubtCause.Unmanaged);
-            foreach (var node in held.Activity.ActiveGrant is { IsStopping: false } grant ? nodes.Append(grant.Node) : nodes)
+            var ownNode = held.Activity.ActiveGrant is { IsStopping: false } grant ? grant.Node : held.Record.HeldOn;
+            foreach (var node in ownNode is { } own ? nodes.Append(own) : nodes)
             {
                 foreach (var support in CollectSupports(held, node, EdgeKind.Follows))
                 {

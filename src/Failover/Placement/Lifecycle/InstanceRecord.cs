@@ -12,12 +12,16 @@ internal sealed class InstanceRecord
     private const int ServersFlag = 2;
     private const int StopRuleFlag = 4;
     private const int FailureKindsFlag = 8;
+    private const int HeldOnFlag = 16;
 
     /// <summary>An operator has stopped the instance.</summary>
     public bool IsStopped { get; set; }
 
     /// <summary>The node to which an operator has moved the instance. Forgotten at a failover, or when that node cannot run it.</summary>
     public NodeId? MovedTo { get; set; }
+
+    /// <summary>The node of an instance on hold, even if it does not run there now. Null if it has not run during the hold.</summary>
+    public NodeId? HeldOn { get; set; }
 
     /// <summary>The grant to restart on its node, because it has failed or an operator has asked. Forgotten at the next start.</summary>
     public (NodeId Node, ulong Number)? Restart { get; set; }
@@ -65,6 +69,7 @@ internal sealed class InstanceRecord
         FencedFor = FencedFor,
         IsStopped = IsStopped,
         MovedTo = MovedTo,
+        HeldOn = HeldOn,
         Restart = Restart,
         IsFailbackDue = IsFailbackDue,
         PlacedBy = PlacedBy,
@@ -83,8 +88,10 @@ internal sealed class InstanceRecord
         var hasMore = lastStop is not null || FormerSupports.Count > 0 || RenamedFrom is not null || IsUnproven || abandoned != 0
             || FencedFor is not null;
         var hasKinds = !isDurable && Failures.Values.Any(static failure => failure.Kind is not null);
+        var heldOn = writer.ProtocolVersion >= ProtocolFeatures.HoldsKeepNode ? HeldOn : null;
         writer.WriteByte((byte)((IsStopped ? StoppedFlag : 0) | (hasServers ? ServersFlag : 0) | (hasMore ? StopRuleFlag : 0)
-            | (hasKinds ? FailureKindsFlag : 0)));
+            | (hasKinds ? FailureKindsFlag : 0) | (heldOn is null ? 0 : HeldOnFlag)));
+        if (heldOn is { } held) writer.WriteNodeId(held);
         if (hasMore) WriteStopRuleFields(writer, lastStop, abandoned);
         if (hasServers) Servers.Write(writer, isDurable);
         writer.WriteNodeId(MovedTo ?? default);
@@ -108,8 +115,9 @@ internal sealed class InstanceRecord
     public static InstanceRecord Read(ref StateReader reader, bool isDurable)
     {
         var flags = reader.ReadByte();
-        if (flags > (StoppedFlag | ServersFlag | StopRuleFlag | FailureKindsFlag)) reader.MarkFailed();
+        if (flags > (StoppedFlag | ServersFlag | StopRuleFlag | FailureKindsFlag | HeldOnFlag)) reader.MarkFailed();
         var record = new InstanceRecord { IsStopped = (flags & StoppedFlag) != 0 };
+        if ((flags & HeldOnFlag) != 0) record.HeldOn = reader.ReadNodeId();
         if ((flags & StopRuleFlag) != 0) record.ReadStopRuleFields(ref reader);
         if ((flags & ServersFlag) != 0) record.Servers = ServerPool.Read(ref reader, isDurable);
         if (reader.ReadNodeId() is { Value: > 0 } node) record.MovedTo = node;

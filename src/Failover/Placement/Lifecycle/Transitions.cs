@@ -60,6 +60,7 @@ internal sealed class Transitions
         ClaimEvidence.DropEndedDefinitions(catalog.Activity);
         StopSuperseded(catalog);
         Succession.ContinueRenamed(catalog);
+        HoldNodes.Update(catalog);
 
         var steps = Plan(catalog, members);
         var transitions = new Transitions(catalog);

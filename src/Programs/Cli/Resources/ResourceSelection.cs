@@ -53,9 +53,9 @@ internal sealed class ResourceSelection
         }
         else if (parse.GetValue(_node) is { } nameOrId)
         {
-            // A resource that was stopped by hand during its hold has no owner, but is still assigned to its node.
+            // A resource on hold has no owner after a stop by hand or a reboot, but still belongs to its node.
             var node = ResourceTableReader.FindNode(table, nameOrId).Node;
-            selected = selected.Where(each => (each.Owner != 0 ? each.Owner : each.Wanted) == node);
+            selected = selected.Where(each => (each.Owner != 0 ? each.Owner : each.HeldOn != 0 ? each.HeldOn : each.Wanted) == node);
         }
 
         return [.. selected.OrderBy(static each => each.CopyOf.Length == 0).ThenBy(GetDepth)];

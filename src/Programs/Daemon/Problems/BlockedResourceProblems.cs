@@ -24,6 +24,7 @@ internal static class BlockedResourceProblems
         if (root.Code == ReasonCodes.NotProbed && FindUnprobedNodes(facts, root) is [_, ..] unprobed)
             return AdviseOnProbes(facts, name, unprobed, problem);
         if (!resource.NeedsOperator) return With(problem, "The cluster will start it automatically.", "");
+        if (AdviseOnLostHold(facts, root) is { } advice) return With(problem, advice, $"mbr resource release {name}");
         if ((root.PinnedBy ?? (root.IsHeld ? name : null)) is { } held)
             return With(problem, $"Release the hold on {held} when its maintenance is finished.", $"mbr resource release {held}");
         if (root is { IsStopped: true, State: ResourceState.Stopped }) return With(problem, $"Start {name}.", $"mbr resource start {name}");
@@ -43,6 +44,13 @@ internal static class BlockedResourceProblems
         return FindObstacleAdvice(facts, root, problem)
             ?? With(problem, $"Run `mbr why {name}` to see what prevents it from running on each node.", "");
     }
+
+    /// <summary>Returns the next step for a resource whose hold keeps it on an absent node, or null for any other.</summary>
+    public static string? AdviseOnLostHold(ProblemFacts facts, ResourceStatus resource) =>
+        resource.HeldOn is { } node && !IsMember(facts, node)
+            ? $"The hold on {resource.Spec.Name} keeps its group on {facts.NameOf(node)}, which is absent. "
+                + "Bring that node back, or release the hold to let the group start elsewhere."
+            : null;
 
     /// <summary>Reports a running exclusive resource that could not start on another node, because some node cannot be probed.</summary>
     public static Problem? DetectBlockedFailover(ProblemFacts facts, ResourceStatus resource)

@@ -83,7 +83,8 @@ internal static class ResourceProblems
             ? null
             : new Problem(
                 ProblemKind.HeldResourceFaulty, name, text,
-                "When the maintenance is finished, release the hold so that the cluster recovers it.")
+                BlockedResourceProblems.AdviseOnLostHold(facts, resource)
+                    ?? "When the maintenance is finished, release the hold so that the cluster recovers it.")
             { SuggestedCommand = $"mbr resource release {name}" };
     }
 

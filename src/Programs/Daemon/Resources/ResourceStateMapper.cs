@@ -145,6 +145,7 @@ internal sealed class ResourceStateMapper(CurrentConfiguration configuration, Qu
         Wanted = resource.Wanted?.Value ?? 0u,
         Stopped = resource.IsStopped,
         Held = resource.IsHeld,
+        HeldOn = resource.HeldOn?.Value ?? 0u,
         MovedTo = resource.MovedTo?.Value ?? 0u,
         Failures =
         {

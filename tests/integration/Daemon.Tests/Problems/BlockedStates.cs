@@ -91,6 +91,10 @@ internal static class BlockedStates
         },
         ["stop fails"] = new(ReasonCodes.StopFailed, Db, static lab => FailStop(lab, "db", () => lab.SetStandby(1))),
         ["pinned by a hold"] = new(ReasonCodes.KeptForHold, "db prefer=1; web with=db", StandbyUnderHold),
+        ["node of a hold is lost"] = new(ReasonCodes.NoEligibleNode, "db prefer=1; web with=db", LoseNodeOfHold)
+        {
+            Repair = ("The hold on web keeps its group on n1, which is absent", static _ => { }),
+        },
         ["stopped during a hold"] = new(ReasonCodes.HeldNotRunning, Db, static lab => DuringHold(lab, lab[1].StopByHand)),
         ["sick during a hold"] = new(ReasonCodes.HeldCheckFails, Db, static lab => DuringHold(lab, lab[1].FailCheck)),
         ["new settings wait for a probe"] = new(
@@ -101,6 +105,13 @@ internal static class BlockedStates
     {
         lab.FormViews([.. Enumerable.Range(1, lab.Nodes.Count).Where(id => id != node)]);
         lab.RunForSeconds(30);
+    }
+
+    private static void LoseNodeOfHold(FailoverTestCluster lab)
+    {
+        lab.ActOnResource("web", ResourceAction.Hold);
+        Lose(lab, 1);
+        lab.ConfirmDown(1);
     }
 
     private static void Heal(FailoverTestCluster lab) => lab.FormViews([1, 2, 3]);
