@@ -51,7 +51,7 @@ declare -A system_filters=(
 
 # The parts that run the native programs build those themselves, and need nothing else.
 prepare_system() {
-    hang_limit=25min    # the package test compiles native programs, and the generative test plays for 15 minutes
+    hang_limit=25min    # the package test compiles native programs, and the generative test plays for about 15 minutes
     [[ $* =~ ^((guests|guest-[a-z0-9-]+|rpm|scale|release)\ ?)+$ ]] || prepare_daemon_tests
 }
 

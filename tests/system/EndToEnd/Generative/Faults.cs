@@ -38,11 +38,14 @@ internal static class Faults
     public static async Task WhileDisconnectedAsync(Round round, Func<Task> action)
     {
         round.AllowFencing(round.Node);   // The action has no time limit.
-        Drop(round, MatchCable(round));
+        Disconnect(round);
         await round.EndureAsync($"the cable of {round.Node} is silent", Brief.Min, Brief.Max);
         await action();
         round.Lab.Heal();
     }
+
+    /// <summary>Silences the cable of the round's node.</summary>
+    public static void Disconnect(Round round) => Drop(round, MatchCable(round));
 
     private static Task SilenceSwitchAsync(Round round, (double, double) duration, Service mayEnd)
     {

@@ -20,6 +20,8 @@ public sealed class GenerativeTests(ITestOutputHelper output)
         .. HostMaintenance.All,
     ];
 
+    private static readonly Step[] AllSteps = [.. Deck, .. LastingFaults.All];
+
     private readonly int _seed = TestSeedSource.Next();
     private readonly List<string> _steps = [];
 
@@ -33,18 +35,18 @@ public sealed class GenerativeTests(ITestOutputHelper output)
         ServiceCluster.SetUp(lab);
         await using var observer = new Observer(lab);
         await observer.WaitForRecoveryAsync();
-        var duration = TimeSpan.FromMinutes(TestVariables.ReadNumber("MEMBERSHIP_FAULT_MINUTES") ?? 15);
+        var duration = TimeSpan.FromMinutes(TestVariables.ReadNumber("MEMBERSHIP_FAULT_MINUTES") ?? 14);
         var began = Stopwatch.GetTimestamp();
         List<Round> rounds = [];
-        foreach (var (number, random, step) in DrawRounds(named).Skip((TestVariables.ReadNumber("MEMBERSHIP_FIRST_ROUND") ?? 1) - 1))
+        foreach (var (number, random, drawn) in DrawRounds(named).Skip((TestVariables.ReadNumber("MEMBERSHIP_FIRST_ROUND") ?? 1) - 1))
         {
-            if (named.Count == 0 && Stopwatch.GetElapsedTime(began) > duration) break;
+            var isTimeUp = named.Count == 0 && Stopwatch.GetElapsedTime(began) > duration;
+            var step = isTimeUp ? LastingFaults.All[random.Next(LastingFaults.All.Count)] : drawn;
+            var isLasting = LastingFaults.All.Contains(step);
             rounds.Add(new Round(lab, observer.Census, random, text => Log($"round {number} ({step.Name}): {text}")));
             try
             {
-                await step.PlayAsync(rounds[^1]);
-                await observer.WaitForRecoveryAsync();
-                var violations = await observer.JudgeAsync(rounds);
+                var violations = await (isLasting ? PlayLastAsync(step, rounds, observer) : PlayAsync(step, rounds, observer));
                 Assert.True(violations.Count == 0, string.Join('\n', violations.Distinct().Take(20)));
             }
             catch (Exception failure)
@@ -52,16 +54,39 @@ public sealed class GenerativeTests(ITestOutputHelper output)
                 throw new InvalidOperationException(
                     $"seed {_seed} failed in round {number}: {failure.Message}\nThe steps were:\n{string.Join('\n', _steps)}", failure);
             }
+
+            if (isLasting) break;
         }
 
         Log($"seed {_seed} passed {rounds.Count} rounds: {observer.Summary}");
     }
 
+    /// <summary>Plays the latest round, and returns the violations after the recovery.</summary>
+    private static async Task<List<string>> PlayAsync(Step step, List<Round> rounds, Observer observer)
+    {
+        await step.PlayAsync(rounds[^1]);
+        await observer.WaitForRecoveryAsync();
+        return await observer.JudgeAsync(rounds, rounds[^1].Lab.Names, Service.Resources);
+    }
+
+    /// <summary>Plays a fault that stays, and returns the violations once the survivors serve all that they can.</summary>
+    private static async Task<List<string>> PlayLastAsync(Step step, List<Round> rounds, Observer observer)
+    {
+        var round = rounds[^1];
+        var oracle = new ServingOracle(round.Lab);
+        await step.PlayAsync(round);
+        var (survivors, required) = oracle.Judge();
+        Assert.Equal(round.Lab.Names.Where(host => host != round.Node), survivors);
+        round.Log($"{string.Join(" and ", survivors)} must serve {required}");
+        round.Log($"they serve after {(await observer.WaitForServicesAsync(required, survivors[0])).TotalSeconds:0} s");
+        return await observer.JudgeAsync(rounds, survivors, required);
+    }
+
     private static List<Step> ReadNamedSteps() =>
     [
         .. from name in (Environment.GetEnvironmentVariable("MEMBERSHIP_STEPS") ?? "").Split(',', StringSplitOptions.RemoveEmptyEntries)
-           select Array.Find(Deck, step => step.Name == name) ?? throw new InvalidOperationException(
-               $"there is no step \"{name}\". The steps are: {string.Join(',', Deck.Select(static step => step.Name))}"),
+           select Array.Find(AllSteps, step => step.Name == name) ?? throw new InvalidOperationException(
+               $"there is no step \"{name}\". The steps are: {string.Join(',', AllSteps.Select(static step => step.Name))}"),
     ];
 
     private IEnumerable<(int Number, Random Random, Step Step)> DrawRounds(List<Step> named)

@@ -9,7 +9,10 @@ namespace Membership.EndToEnd.Generative;
 internal sealed class Observer : IAsyncDisposable
 {
     private static readonly TimeSpan CensusInterval = TimeSpan.FromMilliseconds(250), HeadlineInterval = TimeSpan.FromSeconds(3);
-    private static readonly TimeSpan RecoveryTimeout = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan RecoveryTimeout = TimeSpan.FromMinutes(2), ServingTimeout = TimeSpan.FromSeconds(200);
+
+    /// <summary>An earlier answer after a lasting fault may come from a service that is about to end, as after the grace.</summary>
+    private static readonly long SteadyTicks = 30 * Stopwatch.Frequency;
 
     /// <summary>How long a service may be down while the headline says "healthy". It covers the slowest health check.</summary>
     private static readonly long DetectionTicks = 8 * Stopwatch.Frequency;
@@ -57,14 +60,32 @@ internal sealed class Observer : IAsyncDisposable
             () => missing ?? "a copy of the database is not in sync");
     }
 
-    /// <summary>Returns the violations so far. Call it after a recovery.</summary>
-    public async Task<List<string>> JudgeAsync(IReadOnlyList<Round> rounds)
+    /// <summary>Waits until these services answer although a fault stays, and returns the time that this took.</summary>
+    /// <param name="host">The host whose status explains a failure.</param>
+    public Task<TimeSpan> WaitForServicesAsync(Service services, string host)
+    {
+        var steadyAt = Stopwatch.GetTimestamp() + SteadyTicks;
+        return Eventually.HoldsAsync(
+            "the services of the survivors", ServingTimeout, () => ListSilent().Count == 0,
+            () => $"no answer from {string.Join(", ", ListSilent())}; {host} reports {_headlines.Read(host)}");
+
+        List<Service> ListSilent() =>
+        [
+            .. _clients.ListUnavailable(Math.Max(steadyAt, Stopwatch.GetTimestamp() - Stopwatch.Frequency), long.MaxValue)
+                .Where(service => services.HasFlag(service)),
+        ];
+    }
+
+    /// <summary>Returns the violations so far.</summary>
+    /// <param name="hosts">The hosts that are up.</param>
+    /// <param name="serving">The services that answer.</param>
+    public async Task<List<string>> JudgeAsync(IReadOnlyList<Round> rounds, IReadOnlyList<string> hosts, Service serving)
     {
         Census.Update();
         return
         [
-            .. FindSecondOwners(rounds), .. await _clients.FindLostWritesAsync(), .. FindHarmWithoutCause(rounds),
-            .. FindFalseHeadlines(rounds), .. FindWrongSourceAddresses(),
+            .. FindSecondOwners(rounds), .. await _clients.FindLostWritesAsync(serving), .. FindHarmWithoutCause(rounds),
+            .. FindFalseHeadlines(rounds), .. FindWrongSourceAddresses(hosts),
         ];
     }
 
@@ -135,8 +156,9 @@ internal sealed class Observer : IAsyncDisposable
         }
     }
 
-    private IEnumerable<string> FindWrongSourceAddresses() =>
+    private IEnumerable<string> FindWrongSourceAddresses(IReadOnlyList<string> hosts) =>
         from host in _lab.Names.Index()
+        where hosts.Contains(host.Item)
         let route = _lab.Execute(host.Item, "ip -oneline route get 10.0.0.201").Output
         where !route.Contains($" src 10.0.0.{host.Index + 1} ", StringComparison.Ordinal)
         select $"{host.Item} does not connect from its own address: {route}";

@@ -61,20 +61,24 @@ internal sealed class ServiceClients(NetworkNamespace client)
         GetAttempts(Addresses[service]).Where(at => at >= after)
             .Append(after + (long)((RequestTimeout + RetryInterval).TotalSeconds * Stopwatch.Frequency)).Min();
 
-    /// <summary>Describes the acknowledged writes that the services no longer have.</summary>
-    public async Task<List<string>> FindLostWritesAsync()
+    /// <summary>Describes the acknowledged writes that these services no longer have.</summary>
+    public async Task<List<string>> FindLostWritesAsync(Service services)
     {
-        var (written, committed) = (_acknowledgedByWriter.ToArray(), _acknowledgedByDatabase.ToArray());
-        var onDisk = (await RequestAsync(ServiceCluster.Writer, "list\n", PatientTimeout, CancellationToken.None)).Split('\n');
-        var inTable = await QueryAsync("select n from records");
-        var inserted = _acknowledgedByMariaDb.ToArray();
-        var inMariaDb = await QueryMariaDbAsync("select n from lab.records", PatientTimeout, CancellationToken.None);
         return
         [
-            .. written.Except(onDisk).Select(static record => $"the shared disk has lost the acknowledged record {record}"),
-            .. committed.Except(inTable).Select(static record => $"the database has lost the acknowledged record {record}"),
-            .. inserted.Except(inMariaDb).Select(static record => $"MariaDB has lost the acknowledged record {record}"),
+            .. await FindAsync(Service.Writer, "the shared disk", _acknowledgedByWriter, async () =>
+                [.. (await RequestAsync(ServiceCluster.Writer, "list\n", PatientTimeout, CancellationToken.None)).Split('\n')]),
+            .. await FindAsync(Service.Database, "the database", _acknowledgedByDatabase, () => QueryAsync("select n from records")),
+            .. await FindAsync(Service.MariaDb, "MariaDB", _acknowledgedByMariaDb, () =>
+                QueryMariaDbAsync("select n from lab.records", PatientTimeout, CancellationToken.None)),
         ];
+
+        async Task<IEnumerable<string>> FindAsync(Service service, string name, ConcurrentQueue<string> log, Func<Task<List<string>>> read)
+        {
+            if (!services.HasFlag(service)) return [];
+            var acknowledged = log.ToArray();
+            return acknowledged.Except(await read()).Select(record => $"{name} has lost the acknowledged record {record}");
+        }
     }
 
     /// <summary>Returns true if the primary's commits wait for both other copies.</summary>
