@@ -231,7 +231,7 @@ public sealed class VirtualWitness
         }
 
         lease.OnResponse(Now, response);
-        HasGrantedSinceStart |= response.Granted;
+        HasGrantedSinceStart |= response.Verdict == WitnessVerdict.Granted;
         NotifyNode(client, lease);
     }
 
