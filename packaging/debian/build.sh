@@ -47,7 +47,7 @@ install -D "$work/mbr/mbr" "$files/usr/bin/mbr"
 for program in membershipd membership-keeper membership-page; do install -D "$work/$program/$program" "$files/usr/sbin/$program"; done
 install -D src/Failover/Keeper/Ocf/Shims/ocf-shim "$files/usr/lib/membership/ocf-shim"
 install -D src/Failover/Keeper/Drbd/drbd-fence-peer "$files/usr/lib/membership/drbd-fence-peer"
-install -D -m 644 -t "$files/usr/lib/systemd/system" packaging/systemd/*.service
+install -D -m 644 -t "$files/usr/lib/systemd/system" packaging/systemd/*.{service,target}
 install -D -m 644 packaging/systemd/sysusers.conf "$files/usr/lib/sysusers.d/membership.conf"
 install -d "$files/etc/membership"
 install -D -m 644 -t "$files/usr/share/membership" packaging/schema/membership.schema.json

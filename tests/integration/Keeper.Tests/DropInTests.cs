@@ -74,6 +74,39 @@ public class DropInTests
         Assert.Contains("membershipd.service", Show("web", "Before"), StringComparison.Ordinal);
     }
 
+    [SystemdFact]
+    [Trait("Depth", "daemons")]
+    public async Task Order_of_an_earlier_release_is_replaced_so_that_the_daemon_restarts_during_a_slow_start()
+    {
+        using var systemd = await PrivateSystemd.StartAsync("db.service", "[Service]\nType=oneshot\nExecStart=/bin/sleep 1000\n");
+        systemd.AddUnit(OwnUnits.ResourcesTarget, "[Unit]\n");
+        systemd.AddUnit(
+            OwnUnits.Daemon,
+            $"[Unit]\nWants={OwnUnits.ResourcesTarget}\nAfter={OwnUnits.ResourcesTarget}\n"
+            + "[Service]\nExecStart=/bin/sleep 1000\nRestart=on-failure\nRestartSec=0\n");
+        await using var keeper = await KeeperHarness.StartAsync(wrapperCommand: systemd.WrapperCommand);
+        await using var daemon = await keeper.ConnectDaemonAsync();
+        string Show(string unit, string property) => systemd.Systemctl("show", $"--property={property}", "--value", unit).Output.Trim();
+        var scans = 0UL;
+        Task WaitForOrderAsync(string successor, params KeeperCommand.AddScanTarget[] targets) =>
+            Eventually.HoldsAsync($"the order before {successor}", WaitTimeout, async () =>
+            {
+                await daemon.ScanAsync(++scans, targets);
+                return Show("db", "Before").Split(' ').Contains(successor);
+            });
+        await WaitForOrderAsync(OwnUnits.Daemon, Db);
+
+        Assert.Equal(0, systemd.Systemctl("start", OwnUnits.Daemon).Code);
+        await WaitForOrderAsync(OwnUnits.ResourcesTarget, Db, new("web", "systemd", """{"unit":"web.service"}"""));
+        Assert.Equal(0, systemd.Systemctl("start", "--no-block", "db").Code);
+        var crashed = Show(OwnUnits.Daemon, "MainPID");
+        Assert.Equal(0, systemd.Systemctl("kill", "--signal=KILL", OwnUnits.Daemon).Code);
+
+        await Eventually.HoldsAsync(
+            "the daemon restart", WaitTimeout, () => Show(OwnUnits.Daemon, "MainPID") is not "0" and var pid && pid != crashed);
+        Assert.Equal("activating", Show("db", "ActiveState"));
+    }
+
     [Fact]
     public async Task Unit_order_is_unknown_if_any_systemd_query_gets_no_response()
     {

@@ -33,7 +33,7 @@ while read -r path; do
     ln -s /dev/null "$files/etc/systemd/$path"
 done < <(grep '^[a-z]' "$here/masked.txt")
 cp -aL "$DOTNET_ROOT"/{host,shared} "$files/usr/share/dotnet/"
-cp "$root"/packaging/systemd/*.service "$files/usr/lib/systemd/system/"
+cp "$root"/packaging/systemd/*.{service,target} "$files/usr/lib/systemd/system/"
 install_program "$(readlink -f "$MBR")" usr/bin
 install_program "$daemon" usr/sbin
 install_program "$keeper" usr/sbin

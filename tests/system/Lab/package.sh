@@ -18,7 +18,7 @@ done
 keeper=$checkout/src/Failover/Keeper
 [[ -d $keeper ]] || keeper=$checkout/src/Keeper    # releases up to 0.2.0
 install -t "$files/usr/lib/membership" "$keeper"/{Ocf/Shims/ocf-shim,Drbd/drbd-fence-peer}
-install -D -m 644 -t "$files/usr/lib/systemd/system" "$checkout"/packaging/systemd/*.service
+install -D -m 644 -t "$files/usr/lib/systemd/system" "$checkout"/packaging/systemd/membership*
 if [[ -e $checkout/packaging/systemd/sysusers.conf ]]; then
     install -D -m 644 "$checkout/packaging/systemd/sysusers.conf" "$files/usr/lib/sysusers.d/membership.conf"
 fi

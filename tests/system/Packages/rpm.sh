@@ -81,17 +81,20 @@ check "licenses are installed without the manual" test -s "$root/usr/share/doc/m
 check "the installed daemon runs" grep -qF "$version" <("$root/usr/sbin/membershipd" --version)
 
 "$repository/packaging/rpm/build.sh" "$version.1" "$glibc" "$work"/deb/membership{,-corosync,-dbgsym} "$work/newer" >/dev/null
+start_target="start --job-mode=ignore-dependencies membership-resources.target"
 transact --upgrade "$work"/newer/membership{,-corosync}-[0-9]*.rpm
-check "an upgrade restarts the daemon first and disables nothing" unit_changes_are "try-restart membership"{d,-keeper,-witness,-page}.service
+check "an upgrade restarts the daemon first and disables nothing" \
+    unit_changes_are "$start_target" "try-restart membership"{d,-keeper,-witness,-page}.service
 
 mkdir -p "$root/sys/kernel/dlm/lockspace"
 transact --upgrade --oldpackage "$main" "$packages"/membership-corosync-*.rpm
-check "nothing is restarted while dlm is in use" unit_changes_are
+check "nothing is restarted while dlm is in use" unit_changes_are "$start_target"
 check "the reason is printed" grep -q 'dlm lockspaces are in use' "$work/output"
 
 touch "$root/etc/membership/membership.yaml"
 transact --erase membership membership-corosync
-check "a removal stops the units" unit_changes_are "disable --now membership-page.service membershipd.service membership-witness.service membership-keeper.service"
+check "a removal stops the units" unit_changes_are \
+    "disable --now $(echo membership{-page,d,-witness,-keeper}.service) membership-resources.target"
 check "a removal deletes the programs" test ! -e "$root/usr/sbin/membershipd" -a ! -e "$root/usr/lib/membership"
 check "a removal keeps configuration and state" test -e "$root/etc/membership/membership.yaml" -a -d "$root/var/lib/membership"
 

@@ -139,13 +139,14 @@ internal sealed class UnitDropIns(string directory, ChildProcesses children, Kee
             wanted.Count);
         var defaults = UnitTimeouts.ParseDefaults(
             await SystemdService.QueryAsync(outputPipe, children, UnitTimeouts.DefaultsQuery, CommandTimeout) ?? "");
+        var successor = await ChooseSuccessorAsync(outputPipe);
         foreach (var (unit, properties) in wanted.Zip(known))
         {
             var path = Path.Combine(unitDirectory, $"{unit}.d", _fileName);
             if ((order is null || !properties.ContainsKey("Id")) && File.Exists(path)) continue;   // until systemd responds again
             var present = File.Exists(path) ? await File.ReadAllTextAsync(path) : "";
             var timeouts = _timeouts.GetValueOrDefault(unit).FormatOverrides(UnitTimeouts.Parse(properties), defaults, present);
-            var text = BuildDropIn(unit, timeouts, hasOrder: order is not null && order.FindAfterChainToTarget(unit) is null);
+            var text = BuildDropIn(unit, timeouts, order is not null && order.FindAfterChainToTarget(unit) is null ? successor : null);
             if (present != text)
             {
                 Directory.CreateDirectory(Path.GetDirectoryName(path)!);   // The path was built with a parent directory.
@@ -158,6 +159,15 @@ internal sealed class UnitDropIns(string directory, ChildProcesses children, Kee
 
         return isChanged;
     }
+
+    /// <summary>
+    /// Returns the unit before which the cluster's units are ordered. The target orders a shutdown only while it is active, and units
+    /// that were installed by hand may lack it. An order before the daemon itself also delays the daemon's restart after a crash.
+    /// </summary>
+    private async Task<string> ChooseSuccessorAsync(CommandOutputPipe outputPipe) =>
+        await RunSystemctlAsync(outputPipe, "show", "--property=ActiveState", "--value", "--", OwnUnits.ResourcesTarget) == "active"
+            ? OwnUnits.ResourcesTarget
+            : OwnUnits.Daemon;
 
     private void WarnAboutOrderCycles(SortedSet<string> units, SystemdUnitOrdering order)
     {
@@ -173,16 +183,16 @@ internal sealed class UnitDropIns(string directory, ChildProcesses children, Kee
         _loggedWarnings = warnings;
     }
 
-    /// <param name="hasOrder">
-    /// Whether to add <c>Before=</c>. False for a unit that starts after the daemon, because systemd would drop a job to break the
+    /// <param name="successor">
+    /// The value of <c>Before=</c>. Null for a unit that starts after the daemon, because systemd would drop a job to break the
     /// resulting cycle.
     /// </param>
-    private static string BuildDropIn(string unit, string timeouts, bool hasOrder)
+    private static string BuildDropIn(string unit, string timeouts, string? successor)
     {
         return $"# Written by membership-keeper: the cluster starts and stops this unit. "
             + $"Gone when it does not any more, and with the next boot.\n"
             + "[Unit]\nCollectMode=inactive\n"   // Keeps systemd from discarding the record of a failed stop.
-            + (hasOrder ? $"Before={OwnUnits.Daemon}\n" : "")
+            + (successor is null ? "" : $"Before={successor}\n")
             + (unit.EndsWith(".service", StringComparison.Ordinal) ? $"[Service]\nRestart=no\n{timeouts}" : "");
     }
 

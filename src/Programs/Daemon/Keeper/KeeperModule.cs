@@ -33,6 +33,6 @@ internal sealed class KeeperModule(
                     ? [.. activeResources.Select(static resource => resource.Spec)]
                     : startupConfiguration.Resources),
             node.CurrentConfiguration.Value, node.Logger).HandOverAsync(isSigTerm);
-        return Task.WhenAll(handover, SystemdJobs.ExpediteStartsAsync(handover, () => keeper.Status.IsResponding == false));
+        return Task.WhenAll(handover, SystemdJobs.ExpediteKeeperStartAsync(handover, () => keeper.Status.IsResponding == false));
     }
 }

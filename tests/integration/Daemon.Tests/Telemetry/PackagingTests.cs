@@ -114,6 +114,19 @@ public sealed partial class PackagingTests
             line.StartsWith("Requires=", StringComparison.Ordinal) || line.StartsWith("BindsTo=", StringComparison.Ordinal));
     }
 
+    [Fact]
+    public async Task Daemon_unit_is_ordered_after_slow_services_only_through_its_target()
+    {
+        var daemon = await File.ReadAllLinesAsync(Path.Combine(PackagingDirectory, "systemd", "membershipd.service"));
+        var target = await File.ReadAllTextAsync(Path.Combine(PackagingDirectory, "systemd", "membership-resources.target"));
+
+        Assert.Equal(
+            ["After=network-online.target membership-keeper.service", "After=membership-resources.target"],
+            daemon.Where(static line => line.StartsWith("After=", StringComparison.Ordinal)));
+        Assert.Contains("Wants=membership-resources.target", daemon);
+        Assert.Contains("After=docker.service", target, StringComparison.Ordinal);
+    }
+
     private static IEnumerable<string> GetHardeningSettings(string[] unit) =>
         unit.Where(line =>
             line.Split('=')[0] is "NoNewPrivileges" or "PrivateTmp" or "LockPersonality"

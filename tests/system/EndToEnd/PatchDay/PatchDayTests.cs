@@ -78,6 +78,24 @@ public sealed class PatchDayTests(ITestOutputHelper output)
     }
 
     [LabFact]
+    public async Task Crash_of_the_daemon_during_a_slow_start_fences_nothing()
+    {
+        using var lab = new DebianLab(output.WriteLine);
+        await StartAsync(lab);
+        await lab.WaitUntilAsync("n1", "systemctl show --property=Before mariadb | grep membership");
+        lab.SlowDownMariaDb(BeyondRestartLease, TimeSpan.Zero);
+        lab.Run("n1", "systemctl restart --no-block mariadb");
+        await lab.WaitUntilAsync("n1", "systemctl show --property=ActiveState mariadb | grep =activating");
+
+        lab.Run("n1", "systemctl kill --signal=KILL membershipd");
+
+        await lab.WaitUntilAsync("n1", "systemctl show --property=NRestarts membershipd | grep =1 && systemctl is-active membershipd");
+        Assert.Equal("activating", lab.Execute("n1", "systemctl is-active mariadb").Output.Trim());
+        await lab.WaitUntilRunningAsync("db-ip", "n1");
+        Assert.Empty(lab.ReadFencings());
+    }
+
+    [LabFact]
     public async Task Package_that_stops_its_unit_is_left_to_finish_and_the_unit_is_started_once()
     {
         using var lab = new DebianLab(output.WriteLine);
