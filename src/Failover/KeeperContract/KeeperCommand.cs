@@ -208,7 +208,7 @@ public abstract record KeeperCommand
         string Name, string Type, [property: JsonConverter(typeof(JsonTextConverter))] string Settings, bool StartsAfterOthers = false)
         : KeeperCommand
     {
-        /// <summary>The resource's stop timeout, or null for the default. The keeper makes a systemd unit allow that much.</summary>
+        /// <summary>The stop timeout, or null if the file has none. A systemd unit gets that time instead of its own limit.</summary>
         public long? StopTimeoutMs { get; init; }
     }
 

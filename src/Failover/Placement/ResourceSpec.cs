@@ -86,6 +86,15 @@ public sealed record ResourceSpec(string Name, string Type, string Settings)
     /// <summary>The time that the resource has to stop before it is killed.</summary>
     public TimeSpan StopTimeout { get; init; } = StopTimeoutDefault;
 
+    /// <summary>
+    /// The file sets <see cref="StopTimeout"/> to the value of the default, so that a unit's longer limit does not apply. Each node reads
+    /// this from its own file. It is not in the digest either, which must equal that of release 0.2.0 for the same file.
+    /// </summary>
+    public bool PinsDefaultStopTimeout { get; init; }
+
+    /// <summary>The value of <c>stop_timeout</c>, or null if the file omits that key.</summary>
+    public TimeSpan? ConfiguredStopTimeout => PinsDefaultStopTimeout || StopTimeout != StopTimeoutDefault ? StopTimeout : null;
+
     /// <summary>The resource must never run on two nodes at once, even if one of them only appears to be down.</summary>
     public bool Exclusive { get; init; }
 

@@ -52,6 +52,26 @@ public class UnitTimeoutTests
         await daemon.WaitForRunningAsync(2);
     }
 
+    [SystemdFact]
+    [Trait("Depth", "daemons")]
+    public async Task Stop_timeout_that_is_configured_during_a_stop_replaces_the_limit_of_the_unit()
+    {
+        const string Settings = """{"unit":"db.service"}""";
+        using var systemd = await PrivateSystemd.StartAsync(
+            "db.service", "[Service]\nExecStart=/bin/sleep 1000\nKillSignal=SIGCONT\nTimeoutStopSec=15min\n");
+        await using var keeper = await KeeperHarness.StartAsync(wrapperCommand: systemd.WrapperCommand);
+        await using var daemon = await keeper.ConnectDaemonAsync();
+        await daemon.StartResourceAsync("db", 1, Settings, ResourceDefaults.StopTimeoutMs, "systemd");
+        await daemon.WaitForRunningAsync(1);
+        await daemon.StopResourceAsync("db", 1);
+        await Eventually.HoldsAsync(
+            "the stop begin", TimeSpan.FromSeconds(20), () => systemd.Systemctl("is-active", "db").Output.Trim() == "deactivating");
+
+        await daemon.WatchReadinessAsync(new KeeperCommand.AddReadinessTarget("db", "systemd", Settings) { StopTimeoutMs = 100 });
+
+        Assert.False((await daemon.WaitForStoppedAsync(1)).Failed);
+    }
+
     private static UnitTimeouts Parse(string both) =>
         UnitTimeouts.ParseDefaults($"DefaultTimeoutStartUSec={both}\nDefaultTimeoutStopUSec={both}");
 }

@@ -100,7 +100,8 @@ internal static class ResourceKeys
             Meaning = "The time limit for a stop. The resource is then killed; a consumer is no longer waited for. Too low: it is killed "
                 + "while it cleans up. Too high: a move takes long.",
             Default = ResourceSpec.StopTimeoutDefault,
-            DefaultText = "60s; for `ocf`, what the agent advises; for `systemd`, the unit's own if that is longer",
+            DefaultText = "60s; for `ocf`, what the agent advises; for `systemd`, the unit's own if that is longer, "
+                + "unless it fails its health check",
         },
         new("probes", ListOf(OneOf(AnyText, Map(ProbeReader.Keys)), max: ConfigurationLimits.HealthCommandsMax))
         {

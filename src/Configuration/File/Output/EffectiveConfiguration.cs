@@ -36,9 +36,15 @@ public static class EffectiveConfiguration
                 $"node {node.Id} = {node.Name} votes {node.Votes} links {string.Join(' ', node.Links)}{FormatFencing(node)}\n");
         foreach (var resource in configuration.Resources.Select(prepare))
             text.Append(
-                CultureInfo.InvariantCulture, $"resource {resource.Name} = {ResourceSettingsFormatter.Format(configuration, resource)}\n");
+                CultureInfo.InvariantCulture,
+                $"resource {resource.Name} = {ResourceSettingsFormatter.Format(configuration, resource, DescribeLongerStop(resource))}\n");
         return text.ToString();
     }
+
+    private static string DescribeLongerStop(ResourceSpec resource) =>
+        resource.ConfiguredStopTimeout is null && resource.FindSettings<ResourceTypes.SystemdSettings>() is not null
+            ? " (or the unit's, if longer)"
+            : "";
 
     private static string FormatFencing(NodeConfiguration node) =>
         (node.FencingLevels.Count == 0 ? "" : $" fence {FenceSettingsFormatter.Format(node)}")

@@ -14,7 +14,8 @@ public static class ResourceSettingsFormatter
     /// Formats a resource as one line, using the configuration keys. Constraints and node lists appear only if set, and the type-specific
     /// settings come last.
     /// </summary>
-    public static string Format(ClusterConfiguration configuration, ResourceSpec resource)
+    /// <remarks>The remark follows the value of <c>stop_timeout</c>.</remarks>
+    public static string Format(ClusterConfiguration configuration, ResourceSpec resource, string stopTimeoutRemark = "")
     {
         var text = new StringBuilder(resource.Type);
         if (resource.With is { } with) Append(resource.IsIndependent ? "same_node_as" : "with", [with]);
@@ -35,6 +36,7 @@ public static class ResourceSettingsFormatter
         text.Append(
             CultureInfo.InvariantCulture,
             $" failback {FormatFailback(resource)} restarts {resource.Restarts} stop_timeout {Units.Format(resource.StopTimeout)}");
+        text.Append(stopTimeoutRemark);
         if (resource.Probes.Count > 0)
             text.Append(
                 CultureInfo.InvariantCulture, $" probes [{string.Join("; ", resource.Probes.Select(probe => Printable.Escape(probe)))}]");

@@ -87,6 +87,7 @@ public sealed partial class ConfigurationReader
         if (with is not null && sameNodeAs is not null) map.AddError("same_node_as", "conflicts with the key with. Delete one of them.");
         if (sameNodeAs is not null && map.Find("after") is not null)
             map.AddError("same_node_as", "conflicts with the key after, because a set starts and stops together. Use with instead.");
+        var stopTimeout = map.ReadDuration("stop_timeout");
         var resource = new ResourceSpec(name, type, settings)
         {
             Prefer = ReadPreferredNodes(map, nodes, isClone ? only : allowed),
@@ -108,7 +109,8 @@ public sealed partial class ConfigurationReader
             Failback = failback,
             FailbackAfter = failbackAfter,
             Restarts = (int)map.ReadNumber("restarts"),
-            StopTimeout = map.ReadDuration("stop_timeout"),
+            StopTimeout = stopTimeout,
+            PinsDefaultStopTimeout = stopTimeout == ResourceSpec.StopTimeoutDefault && map.Find("stop_timeout") is not null,
             Probes = ProbeReader.Read(map),
             Exclusive = isExclusive,
             MustNotFreeze = !map.ReadFlag("freeze"),

@@ -49,6 +49,10 @@ internal sealed class HealthCheckedResource(
     /// <summary>systemd answers even if the service hangs, and only its answer tells a restart from a failure.</summary>
     private bool IsUnit => resource is SystemdResource;
 
+    /// <summary>The service fails its check, and neither a restart by hand, a suspension nor a broken check explains that.</summary>
+    private bool IsFailing =>
+        !_isTransitioning && !_wasSuspended && _monitor.Verdict is { IsPassing: false, Failures: > 0, LastFailure.CannotRun: false };
+
     public async Task StartAsync(CancellationToken cancellationToken)
     {
         await resource.StartAsync(cancellationToken);
@@ -116,6 +120,7 @@ internal sealed class HealthCheckedResource(
         if (_hasFailed) resource.Find<IContinuesProcesses>()?.Resume();
         _hasFailed = false;
         if (_isHung && settings.KillAfterMs is { } limit) await resource.StopWithinAsync(timeout, TimeSpan.FromMilliseconds(limit));
+        else if (IsFailing) await resource.StopWithinAsync(timeout, limit: timeout);   // without a unit's own longer limit
         else await resource.StopAsync(timeout);
     }
 

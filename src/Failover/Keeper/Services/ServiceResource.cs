@@ -49,7 +49,7 @@ internal abstract class ServiceResource
         _family = new ProcessFamily(run.MarkerVariable, leader: null, Commands.Cgroup, Time);
         Units = new UnitSet(services.Units, Commands);
         UnitStopper = new UnitStopper(Units, Commands, Time);
-        Timeouts = new ServiceTimeouts(settings, Units, Commands);
+        Timeouts = new ServiceTimeouts(settings, Units, Commands, () => ConfiguredStopTimeout);
     }
 
     public bool IsStoppingGracefully => _mustForceStop?.Invoke() == false;
@@ -79,6 +79,9 @@ internal abstract class ServiceResource
     protected UnitStopper UnitStopper { get; }
 
     protected ServiceTimeouts Timeouts { get; private set; }
+
+    /// <summary>The <c>stop_timeout</c> that overrides the limits of the units, or null. It can change during a stop.</summary>
+    protected virtual TimeSpan? ConfiguredStopTimeout => null;
 
     protected HoldFlag Hold { get; }
 
@@ -197,7 +200,7 @@ internal abstract class ServiceResource
             bool IsOverdue() => Time.GetElapsedTime(requestedAt) >= timeout;
             async Task StopUntilConfirmedAsync()
             {
-                while (!await TryStopAsync(MustForce(), GetRemaining(), IsOverdue()))
+                while (!await TryStopAsync(MustForce(), GetRemaining, IsOverdue()))
                     await Task.WhenAny(Task.Delay(StopRetryInterval, Time, _forceStop.Token));
             }
 
@@ -282,7 +285,7 @@ internal abstract class ServiceResource
     {
         _settings = settings;
         Commands.QueryTimeout = TimeSpan.FromMilliseconds(settings.CheckTimeoutMs);
-        Timeouts = new ServiceTimeouts(settings, Units, Commands);
+        Timeouts = new ServiceTimeouts(settings, Units, Commands, () => ConfiguredStopTimeout);
     }
 
     /// <summary>Looks up the service's units, unless that has succeeded before. Returns false if systemd did not respond.</summary>
@@ -381,7 +384,7 @@ internal abstract class ServiceResource
 
     /// <summary>Makes one stop attempt. Returns false if the service is still running and the stop should be retried.</summary>
     /// <param name="isOverdue">The cluster's own timeout has passed. A unit's longer one applies only while the unit is stopping.</param>
-    private async Task<bool> TryStopAsync(bool mustForce, TimeSpan remaining, bool isOverdue)
+    private async Task<bool> TryStopAsync(bool mustForce, Func<TimeSpan> getRemaining, bool isOverdue)
     {
         if (mustForce)
         {
@@ -391,7 +394,7 @@ internal abstract class ServiceResource
 
         var (process, stopping) = Commands.Spawn(UnitStopper.BuildStopCommand() ?? Service.StopCommand);
         if (mustForce) await KillUntilStoppedAsync(stopping);
-        else await ExpediteStopUntilAsync(WaitForExitAsync(stopping, remaining));
+        else await WaitForGracefulStopAsync(stopping, getRemaining);
         var hasEnded = stopping.IsCompleted;
         if (!hasEnded && mustForce)
         {
@@ -425,9 +428,16 @@ internal abstract class ServiceResource
         return isFirstKill || hasLeaseEnded;
     }
 
-    private async Task ExpediteStopUntilAsync(Task end)
+    /// <summary>Waits until the stop command exits, no time remains or the lease expires.</summary>
+    private async Task WaitForGracefulStopAsync(Task stopping, Func<TimeSpan> getRemaining)
     {
-        while (await Task.WhenAny(end, Task.Delay(JobQueueBypassDelay, Time)) != end) await UnitStopper.ExpediteStopAsync();
+        while (true)
+        {
+            var remaining = getRemaining();
+            await WaitForExitAsync(stopping, remaining < JobQueueBypassDelay ? remaining : JobQueueBypassDelay);
+            if (stopping.IsCompleted || _forceStop.IsCancellationRequested || remaining <= JobQueueBypassDelay) return;
+            await UnitStopper.ExpediteStopAsync();
+        }
     }
 
     /// <summary>

@@ -3,7 +3,9 @@ using Membership.Keeper.Systemd;
 namespace Membership.Keeper.Services;
 
 /// <summary>A service's timeouts: the configured ones, or else the longer of the cluster's default and its units' own.</summary>
-internal sealed class ServiceTimeouts(IServiceTimeouts settings, UnitSet units, ServiceCommandRunner commands)
+/// <param name="getConfiguredStop">Returns the present <c>stop_timeout</c> of a unit, or null if it has none.</param>
+internal sealed class ServiceTimeouts(
+    IServiceTimeouts settings, UnitSet units, ServiceCommandRunner commands, Func<TimeSpan?> getConfiguredStop)
 {
     private static readonly TimeSpan StopDefault = TimeSpan.FromMilliseconds(ResourceDefaults.StopTimeoutMs);
 
@@ -16,7 +18,8 @@ internal sealed class ServiceTimeouts(IServiceTimeouts settings, UnitSet units, 
 
     /// <param name="requested">The timeout that the daemon sent. It does not say whether the file names the default or omits it.</param>
     public TimeSpan GetStop(TimeSpan requested) => requested == StopDefault && settings is SystemdSettings
-        ? UnitTimeouts.ChooseDefault(requested, units.Members.Select(static unit => unit.Timeouts.Stop), _ofSystemd?.Stop)
+        ? getConfiguredStop()
+            ?? UnitTimeouts.ChooseDefault(requested, units.Members.Select(static unit => unit.Timeouts.Stop), _ofSystemd?.Stop)
         : requested;
 
     /// <summary>Asks systemd for its defaults, if a unit has a long timeout that may merely be one of them.</summary>

@@ -13,6 +13,7 @@ internal sealed class SystemdResource : ServiceResource, IExplainsFailures, IFre
     /// <summary>The interval between looks at the units while one of them is about to start.</summary>
     private static readonly TimeSpan MemberPollInterval = TimeSpan.FromMilliseconds(500);
 
+    private readonly UnitDropIns _dropIns;
     private readonly FrozenUnitWatch _frozenWatch;
     private readonly PackageUpgradeWait _upgrade;
     private readonly UnitJournal _journal;
@@ -21,10 +22,11 @@ internal sealed class SystemdResource : ServiceResource, IExplainsFailures, IFre
     private string? _lastReport;   // The status at which the units were last discovered.
     private int? _lastRestartCount;   // systemd's restart count at the last status query.
 
-    public SystemdResource(SystemdSettings settings, RunContext run, KeeperServices services)
+    public SystemdResource(SystemdSettings settings, RunContext run, KeeperServices services, UnitDropIns dropIns)
         : base(settings, environment: null, run, services)
     {
         (_unit, _recordedStopTimeout) = (new SystemdService(settings), TimeSpan.FromMilliseconds(run.Record.StopTimeoutMs));
+        _dropIns = dropIns;
         _upgrade = new PackageUpgradeWait(Units, Commands, Path.Combine(services.Directory, $"{run.Record.StartNumber}.upgrade"), run);
         _frozenWatch = new FrozenUnitWatch(settings.Unit, Units, StopPartlyFrozenUnits, Time, ForcedStop);
         _journal = new UnitJournal(
@@ -33,6 +35,8 @@ internal sealed class SystemdResource : ServiceResource, IExplainsFailures, IFre
     }
 
     protected override IServiceCommands Service => _unit;
+
+    protected override TimeSpan? ConfiguredStopTimeout => _dropIns.GetTimeouts(_unit.Unit).Stop;
 
     public override async Task<HealthCheckResult> CheckHealthAsync(CancellationToken cancellationToken)
     {

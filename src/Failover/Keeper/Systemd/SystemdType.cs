@@ -21,7 +21,7 @@ internal sealed class SystemdType(KeeperServices services) : IResourceType
     {
         var settings = SystemdSettings.Parse(run.Record.Settings);
         services.Units.Add(this, settings.Unit);
-        return new SystemdResource(settings, run, services);
+        return new SystemdResource(settings, run, services, _dropIns);
     }
 
     public async Task<IReadOnlyDictionary<string, ScannedState>> ScanAsync(IReadOnlyList<KeeperCommand.AddScanTarget> targets)

@@ -45,6 +45,9 @@ internal sealed class UnitDropIns(string directory, ChildProcesses children, Kee
         if (_timeouts.GetValueOrDefault(unit) != timeouts) (_timeouts[unit], _haveTimeoutsChanged) = (timeouts, true);
     }
 
+    /// <summary>Returns the timeouts that the configuration gives a unit. Thread-safe.</summary>
+    public UnitTimeouts GetTimeouts(string unit) => _timeouts.GetValueOrDefault(unit);
+
     /// <summary>Updates the drop-ins, so that exactly the given units have one.</summary>
     /// <param name="units">
     /// The units that are configured for this node or running on it. A drop-in is removed only after its unit is missing in two consecutive

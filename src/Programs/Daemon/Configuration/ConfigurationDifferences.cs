@@ -40,6 +40,19 @@ internal static class ConfigurationDifferences
         }
     }
 
+    /// <summary>Lists the resources that gain or lose a <c>stop_timeout</c> with the default's value, which no digest shows.</summary>
+    public static IEnumerable<Proto.ConfigurationDifference> ComparePinnedStopTimeouts(
+        IReadOnlyList<ResourceSpec> before, IReadOnlyList<ResourceSpec> after)
+    {
+        return from old in before
+               join changed in after on (old.Name, old.StopTimeout) equals (changed.Name, changed.StopTimeout)
+               where old.PinsDefaultStopTimeout != changed.PinsDefaultStopTimeout
+               select new Proto.ConfigurationDifference { What = $"resources.{old.Name}", Running = Show(old), File = Show(changed) };
+
+        static string Show(ResourceSpec spec) =>
+            spec.ConfiguredStopTimeout is { } timeout ? $"stop_timeout {Units.Format(timeout)}" : "stop_timeout default";
+    }
+
     /// <summary>
     /// Lists the differences between two <c>resources</c> sections. Node names are taken from <paramref name="configuration"/>.
     /// </summary>

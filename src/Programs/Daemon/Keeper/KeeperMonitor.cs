@@ -10,10 +10,11 @@ namespace Membership.Daemon.Keeper;
 /// <param name="link">The connection to the keeper.</param>
 /// <param name="status">Stores whether the keeper is frozen.</param>
 /// <param name="startupResources">The resources to watch until a configuration is active, so that the first placement can use it.</param>
+/// <param name="getOwnResources">Returns the resources in this node's file, as the same list until the next reload.</param>
 internal sealed class KeeperMonitor(
     KeeperConnection link, RingHost host,
     KeeperStatus status, ResourceHistory resources, NodeId self, IReadOnlyList<ResourceSpec> startupResources,
-    ClusterStatePublisher? clusterState, RouterPublisher routers, TimeProvider time)
+    Func<IReadOnlyList<ResourceSpec>> getOwnResources, ClusterStatePublisher? clusterState, RouterPublisher routers, TimeProvider time)
 {
     private readonly KeeperHeartbeat _heartbeat = new(
         command => link.SendAsync(command, CancellationToken.None).AsTask(), isFrozen => status.IsFrozen = isFrozen);
@@ -24,7 +25,7 @@ internal sealed class KeeperMonitor(
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         var timer = new HousekeepingTimer(KeeperHeartbeat.TickInterval, time);
-        ulong? watchedDigest = null;
+        (ulong Digest, IReadOnlyList<ResourceSpec> Own)? watched = null;
         var (sending, isReportedFrozen) = (Task.CompletedTask, false);
         try
         {
@@ -37,12 +38,11 @@ internal sealed class KeeperMonitor(
                 var state = resources.Current?.State ?? FailoverState.Unknown;
                 if (!sending.IsCompleted) continue;
                 await sending;
-                sending = state.ConfigurationDigest == watchedDigest
+                var own = getOwnResources();
+                sending = (state.ConfigurationDigest, own) == watched
                     ? SendChangesAsync(cancellationToken)
-                    : SendTargetsAsync(
-                        state.ConfigurationDigest == 0 ? startupResources : [.. state.Resources.Select(static each => each.Spec)],
-                        cancellationToken);
-                watchedDigest = state.ConfigurationDigest;
+                    : SendTargetsAsync(state.ConfigurationDigest == 0 ? startupResources : ListActive(state, own), cancellationToken);
+                watched = (state.ConfigurationDigest, own);
             }
             while (await timer.WaitForNextTickAsync(cancellationToken));
         }
@@ -50,6 +50,13 @@ internal sealed class KeeperMonitor(
         {
             status.IsFrozen = false;   // the connection has ended, which is reported by itself
         }
+    }
+
+    /// <summary>Returns the active resources, with what only this node's file knows about their stop timeouts.</summary>
+    private static List<ResourceSpec> ListActive(FailoverState state, IReadOnlyList<ResourceSpec> own)
+    {
+        var pinned = own.Where(static spec => spec.PinsDefaultStopTimeout).Select(static spec => spec.Name).ToHashSet();
+        return [.. state.Resources.Select(each => each.Spec with { PinsDefaultStopTimeout = pinned.Contains(each.Spec.Name) })];
     }
 
     private async Task SendChangesAsync(CancellationToken cancellationToken)

@@ -19,7 +19,7 @@ internal static class KeeperReadiness
         return resources.Where(spec => spec.MayRunOn(self) && !spec.Capabilities.RunsInClient && isSelected(spec))
             .Select(spec => new KeeperCommand.AddReadinessTarget(spec.Name, spec.Type, spec.Settings, StartsAfterOthers(spec, byName))
             {
-                StopTimeoutMs = spec.StopTimeout == ResourceSpec.StopTimeoutDefault ? null : (long)spec.StopTimeout.TotalMilliseconds,
+                StopTimeoutMs = (long?)spec.ConfiguredStopTimeout?.TotalMilliseconds,
             });
     }
 

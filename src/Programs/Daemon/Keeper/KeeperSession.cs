@@ -167,7 +167,8 @@ internal sealed class KeeperSession(
         if (inventory.HasRouters) routers.KeeperHasRouters = true;
         var firstProbe = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         var watchdogController = new KeeperWatchdogClient(node, link, host, keeper.Status, watchdog, logger, time);
-        var monitor = new KeeperMonitor(link, host, keeper.Status, resources, self, StartupResources, clusterState, routers, time);
+        var monitor = new KeeperMonitor(
+            link, host, keeper.Status, resources, self, StartupResources, GetConfiguredResources, clusterState, routers, time);
         keeper.Probes.OnConnected(link.SendAsync);
         keeper.Fencing.OnConnected(link.SendAsync);
         List<Task> work =

@@ -294,7 +294,8 @@ internal sealed class ConfigurationReloader(
     /// <summary>Lists the differences in resources.</summary>
     private IEnumerable<Proto.ConfigurationDifference> ListDifferences(ClusterConfiguration file, FailoverState resources)
     {
-        if (resources.ConfigurationDigest == file.ResourcesDigest) return [];
+        if (resources.ConfigurationDigest == file.ResourcesDigest)
+            return ConfigurationDifferences.ComparePinnedStopTimeouts(LastValidFile.Resources, file.Resources);
         var isKnown = resources.IsPrimary || resources.ConfigurationDigest != 0;
         return ConfigurationDifferences.Compare(
             file,

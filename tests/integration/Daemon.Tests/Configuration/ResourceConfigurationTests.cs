@@ -242,6 +242,23 @@ public sealed class ResourceConfigurationTests
         Assert.Equal(5000, report.GetProperty("stop_timeout_ms").GetDouble());
     }
 
+    [Fact]
+    public void Stop_timeout_with_the_value_of_the_default_reaches_the_keeper_and_keeps_the_digest()
+    {
+        var omitted = Read("resources:\n  - { name: db, type: systemd, unit: db }").Configuration!;
+        var pinned = Read("resources:\n  - { name: db, type: systemd, unit: db, stop_timeout: 60s }").Configuration!;
+
+        Assert.Equal(omitted.ResourcesDigest, pinned.ResourcesDigest);
+        Assert.Equal((null, 60_000), (GetSentTimeout(omitted), GetSentTimeout(pinned)));
+        Assert.Contains("stop_timeout 60s (or the unit's, if longer) ", EffectiveConfiguration.Format(omitted), StringComparison.Ordinal);
+        Assert.Contains("stop_timeout 60s exclusive", EffectiveConfiguration.Format(pinned), StringComparison.Ordinal);
+        var differences = Daemon.Configuration.ConfigurationDifferences.ComparePinnedStopTimeouts(omitted.Resources, pinned.Resources);
+        Assert.Equal("stop_timeout 60s", Assert.Single(differences).File);
+
+        static long? GetSentTimeout(ClusterConfiguration file) => Daemon.Keeper.KeeperReadiness.CreateCommands(file.Resources, new(1))
+            .OfType<KeeperContract.KeeperCommand.AddReadinessTarget>().Single().StopTimeoutMs;
+    }
+
     private static ConfigurationResult Read(string section) =>
         ConfigurationReader.Read("m.yaml", Encoding.UTF8.GetBytes(Nodes + section), null);
 
