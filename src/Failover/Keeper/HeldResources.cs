@@ -194,7 +194,7 @@ internal sealed class HeldResources
         var group = run.Descriptor.IsAddress ? null : ControlGroup.TryCreate(CgroupPrefix, start.StartNumber);   // It has no processes.
         try
         {
-            var executor = CreateExecutor(run, StoredRun.Create(run.Record, group?.Path));
+            var executor = CreateExecutor(run, StoredRun.Create(run.Record, group?.Path), start);
             _driver.Add(executor);
             _driver.Feed((core, now) => core.Begin(now, run, executor));
         }
@@ -210,6 +210,17 @@ internal sealed class HeldResources
         foreach (var executor in _driver.Executors) executor.AnnounceAddress();
     }
 
+    private void CheckMountAt(string mountPoint)
+    {
+        lock (_daemon.Gate)
+        {
+            foreach (var executor in _driver.Executors.Where(static each => each.Run.Descriptor is ResourceDescriptor<MountSettings>))
+            {
+                if (MountSettings.Parse(executor.Run.Record.Settings).At == mountPoint) executor.EndWait();
+            }
+        }
+    }
+
     /// <summary>Sends the watchdog status, but only to the daemon that requested it. Another daemon may not understand the event.</summary>
     private void SendWatchdogStatus(KeeperEvent.WatchdogStatus status, ChannelWriter<KeeperEvent> requester)
     {
@@ -223,7 +234,7 @@ internal sealed class HeldResources
     {
         try
         {
-            return CreateExecutor(_driver.Core.Restore(record), record);
+            return CreateExecutor(_driver.Core.Restore(record), record, command: null);
         }
         catch (ResourceException e)
         {
@@ -234,13 +245,15 @@ internal sealed class HeldResources
         }
     }
 
-    private RunExecutor CreateExecutor(Run run, StoredRun record)
+    private RunExecutor CreateExecutor(Run run, StoredRun record, KeeperCommand.Start? command)
     {
         var (hold, started) = (new HoldFlag(record.IsOnHold), record.AsStarted());
         var resource = _factory.Create(started, hold, () => run.Record.Exclusive is not false, () => run.Record.ExpiryPolicy);
         resource.Find<IHoldsAddress>()?.OnAddressConflict(_scans.ReportWarnings);
         return new RunExecutor(run, record, resource, hold, _driver, _services)
         {
+            Command = command,
+            CheckMountAt = CheckMountAt,
             Waiver = run.Descriptor.StopsByProgram && resource is not (IRoleCopy or RoleRun)
                 ? new StopWaiver(_scans.ProbeAsync, _factory.GetFamily(started), _services.Time)
                 : null,

@@ -118,6 +118,14 @@ public abstract record KeeperCommand
         /// <summary>If not 0, nothing is started: the run with this number continues under the new name and start number.</summary>
         [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
         public ulong Continues { get; init; }
+
+        /// <summary>The directories at which something must be mounted at the moment of the start, or null if there are none.</summary>
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+        public IReadOnlyList<string>? MountPoints { get; init; }
+
+        /// <summary>The resource already runs, possibly without its mounts. It is taken over all the same, so that it can stop.</summary>
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+        public bool MayLackMounts { get; init; }
     }
 
     /// <summary>
@@ -210,6 +218,10 @@ public abstract record KeeperCommand
     {
         /// <summary>The stop timeout, or null if the file has none. A systemd unit gets that time instead of its own limit.</summary>
         public long? StopTimeoutMs { get; init; }
+
+        /// <summary>The mount points without which systemd must not start the resource's unit, or null if there are none.</summary>
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+        public IReadOnlyList<string>? MountPoints { get; init; }
     }
 
     /// <summary>

@@ -28,9 +28,6 @@ public sealed partial class Run
     /// <summary>The checks that lead to one verdict.</summary>
     private record struct CheckSeries(long BeganAt, long ExpiryCount, bool IsOutdated = false);
 
-    /// <summary>An operator may unmount a file system on hold, while the start of a service relies on its last report.</summary>
-    private TimeSpan? CheckIntervalMax => Record.IsOnHold && Descriptor.ServesNothingAlone ? TimeSpan.FromSeconds(1) : null;
-
     private bool AwaitsFirstCheck => _isAdopted && _problem is { Kind: Trouble.Unknown };
 
     internal void SetHold(KeeperCommand.SetHold change)
@@ -74,7 +71,7 @@ public sealed partial class Run
 
         // The state of a resource that was adopted on hold is not known until it has been checked.
         if (AwaitsFirstCheck || (_isAdopted && Record.IsOnHold)) BeginSeries();
-        else WaitForCheck(CheckIntervalMax);
+        else WaitForCheck(limit: null);
     }
 
     private void WaitForCheck(TimeSpan? limit)
@@ -157,7 +154,7 @@ public sealed partial class Run
             if (result.Health is Health.Healthy && _problem is not null) ReportRunning();
             if (result.Health is not Health.Healthy && Record.IsOnHold) ReportFailureOnHold(result);
             if (_series.IsOutdated) BeginSeries();
-            else WaitForCheck(CheckIntervalMax);
+            else WaitForCheck(limit: null);
         }
     }
 

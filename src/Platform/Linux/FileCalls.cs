@@ -16,6 +16,7 @@ public static unsafe partial class FileCalls
     public const int ExclusiveFlag = 0x80;
     public const int Nonblocking = 0x800;
     public const int CloseOnExec = 0x80000;
+    public const int PathOnly = 0x200000;
     public const uint MemoryFileCloseOnExec = 1;
 
     public const int LockExclusive = 2;

@@ -107,6 +107,31 @@ public class DropInTests
         Assert.Equal("activating", Show("db", "ActiveState"));
     }
 
+    [SystemdFact]
+    [Trait("Depth", "daemons")]
+    public async Task Start_by_hand_is_skipped_without_the_mount_and_an_outdated_condition_stops_no_start_of_the_cluster()
+    {
+        using var systemd = await PrivateSystemd.StartAsync("db.service", "[Service]\nExecStart=/bin/sleep 1000\nRestart=always\n");
+        await using var keeper = await KeeperHarness.StartAsync(wrapperCommand: systemd.WrapperCommand);
+        await using var daemon = await keeper.ConnectDaemonAsync();
+        await daemon.WatchReadinessAsync(new KeeperCommand.AddReadinessTarget(Db.Name, Db.Type, Db.Settings) { MountPoints = ["/a 5%"] });
+        await daemon.ScanAsync(1, Db);
+        await Eventually.HoldsAsync(
+            "systemd load the drop-in", WaitTimeout,
+            () => systemd.Systemctl("show", "--property=Restart", "db").Output.Trim() == "Restart=no");
+
+        Assert.Equal(0, systemd.Systemctl("start", "db").Code);
+        Assert.Equal("inactive", systemd.Systemctl("is-active", "db").Output.Trim());
+
+        await daemon.Connection.SendAsync(
+            new KeeperCommand.Start(Db.Name, 1, Db.Type, Db.Settings, 1000) { MountPoints = ["/proc"] }, CancellationToken.None);
+        await daemon.WaitForRunningAsync(1);
+    }
+
+    [Fact]
+    public void Mount_conditions_are_read_back_and_omit_paths_that_would_break_their_line() =>
+        Assert.Equal(["/a", "/a b%n"], MountConditions.Parse(MountConditions.Format(["/a", "/a b%n", "/b\nUser=x", "/c\\", "/d "])));
+
     [Fact]
     public async Task Unit_order_is_unknown_if_any_systemd_query_gets_no_response()
     {

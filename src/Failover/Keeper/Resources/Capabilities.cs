@@ -21,6 +21,13 @@ internal interface IMayRunBeforeStart
     bool RanBeforeStart { get; }
 }
 
+/// <summary>A resource whose service manager also refuses to start it without its mounts.</summary>
+internal interface IHasMountConditions
+{
+    /// <summary>Removes the conditions of an earlier configuration, which would prevent the start.</summary>
+    Task DropConditionsExceptAsync(IReadOnlyList<string> mountPoints);
+}
+
 /// <summary>A resource that holds a network address, which other hosts may claim too.</summary>
 internal interface IHoldsAddress
 {

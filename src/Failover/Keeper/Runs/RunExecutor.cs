@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using Membership.Keeper.Fencing;
+using Membership.Keeper.Mounts;
 using Membership.Keeper.Processes;
 using Membership.Keeper.Resources;
 using Membership.KeeperContract;
@@ -37,6 +38,12 @@ internal sealed partial class RunExecutor(
 
     /// <summary>Returns a task that completes when the host is ready for the start.</summary>
     public required Func<Task> WaitForHost { get; init; }
+
+    /// <summary>The command that began the run. Null for an adopted run.</summary>
+    public required KeeperCommand.Start? Command { get; init; }
+
+    /// <summary>Has the resource that belongs at this mount point checked at once.</summary>
+    public required Action<string> CheckMountAt { get; init; }
 
     /// <summary>Returns the resource with the checks of a record.</summary>
     public required Func<IResource, StoredRun, Task<IResource>> ChangeChecks { get; init; }
@@ -160,6 +167,7 @@ internal sealed partial class RunExecutor(
         else
         {
             _cancelled.Token.ThrowIfCancellationRequested();
+            using var mounts = await GuardMountsAsync();
             await _resource.StartAsync(_cancelled.Token);
         }
 
@@ -169,6 +177,16 @@ internal sealed partial class RunExecutor(
         if (_facts.CgroupsToFreeze is null) _ = RecordCgroupsToFreeze();   // An adopted unit is known only after its first check.
         await ApplyNewChecksAsync();
         return new RunEvent.Started(HasHealthCheck: _resource.HealthCheckInterval is not null);
+    }
+
+    private async Task<MountGuard?> GuardMountsAsync()
+    {
+        var mountPoints = Command?.MountPoints ?? [];
+        if (_resource.Find<IHasMountConditions>() is { } unit)
+            await unit.DropConditionsExceptAsync(mountPoints).WaitAsync(_cancelled.Token);
+        return Command is { MayLackMounts: true }
+            ? null
+            : await MountGuard.AcquireAsync(mountPoints, CheckMountAt, services.Time, _cancelled.Token);
     }
 
     private async Task ReportClaimsAsync() => Report(await ResolveClaimsAsync(_cancelled.Token));

@@ -8,7 +8,8 @@ namespace Membership.Keeper.Systemd;
 
 /// <summary>The <c>systemd</c> resource type: a unit, together with the units that systemd stops with it.</summary>
 /// <remarks>Unlike a script's, a unit's status is reliable. A unit can also be frozen, and can be stopped by a package upgrade.</remarks>
-internal sealed class SystemdResource : ServiceResource, IExplainsFailures, IFreezable, IObservesFreeze, IObservesLeaseRestored
+internal sealed class SystemdResource
+    : ServiceResource, IExplainsFailures, IHasMountConditions, IFreezable, IObservesFreeze, IObservesLeaseRestored
 {
     /// <summary>The interval between looks at the units while one of them is about to start.</summary>
     private static readonly TimeSpan MemberPollInterval = TimeSpan.FromMilliseconds(500);
@@ -76,6 +77,8 @@ internal sealed class SystemdResource : ServiceResource, IExplainsFailures, IFre
         SetTimeouts(SystemdSettings.Parse(json));
         _lastReport = null;
     }
+
+    public Task DropConditionsExceptAsync(IReadOnlyList<string> mountPoints) => _dropIns.DropConditionsExceptAsync(_unit.Unit, mountPoints);
 
     public Task<string> ReadFailureDetailsAsync() => IsStarted ? _journal.ReadSuffixAsync() : Task.FromResult("");
 

@@ -44,7 +44,10 @@ internal sealed class SystemdType(KeeperServices services) : IResourceType
         {
             RefreshAsync = () => _scanner.RefreshLoadStateAsync(settings.Unit),
             OnWatched = () =>
-                _dropIns.SetTimeouts(settings.Unit, new(ToDuration(settings.ConfiguredStartTimeoutMs), ToDuration(target.StopTimeoutMs))),
+            {
+                _dropIns.SetTimeouts(settings.Unit, new(ToDuration(settings.ConfiguredStartTimeoutMs), ToDuration(target.StopTimeoutMs)));
+                _dropIns.SetMountPoints(settings.Unit, target.MountPoints ?? []);
+            },
         };
     }
 

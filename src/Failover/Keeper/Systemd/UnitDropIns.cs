@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Diagnostics.CodeAnalysis;
 using Membership.Keeper.Processes;
 using Membership.KeeperContract;
 
@@ -6,14 +7,17 @@ namespace Membership.Keeper.Systemd;
 
 /// <summary>
 /// Writes runtime systemd drop-ins, valid until the next boot, for the cluster's units. They disable systemd's own restarts, raise its
-/// timeouts to the configured ones, and make a shutdown stop the daemon first, so that it can stop the units in the cluster's order.
+/// timeouts to the configured ones, prevent a start without the unit's mounts, and make a shutdown stop the daemon first, so that it can
+/// stop the units in the cluster's order.
 /// </summary>
 /// <remarks>
-/// Not thread-safe. If the keeper cannot write drop-ins, it still detects a restart by systemd from the unit's restart count.
+/// Thread-safe, except for <see cref="RemoveAllAsync"/>.
+/// If the keeper cannot write drop-ins, it still detects a restart by systemd from the unit's restart count.
 /// </remarks>
 /// <param name="directory">
 /// The keeper's runtime directory. It is part of the drop-in's name, so that each keeper on a host has its own files.
 /// </param>
+[SuppressMessage("Design", "CA1001", Justification = "The semaphore has no wait handle, so it holds nothing to free.")]
 internal sealed class UnitDropIns(string directory, ChildProcesses children, KeeperLog log, TimeProvider time)
 {
     private const int FileNameLengthMax = 200;
@@ -31,7 +35,13 @@ internal sealed class UnitDropIns(string directory, ChildProcesses children, Kee
     private readonly string _fileName = $"zz{KeepNameTail(directory.Replace('/', '-'))}.conf";
 
     private readonly ConcurrentDictionary<string, UnitTimeouts> _timeouts = [];
-    private volatile bool _haveTimeoutsChanged;
+    private readonly ConcurrentDictionary<string, IReadOnlyList<string>> _mountPoints = [];
+    private readonly SemaphoreSlim _updating = new(1);
+
+    /// <summary>The mount points in the conditions that systemd may have for each unit. Replaced as a whole.</summary>
+    private volatile Dictionary<string, IReadOnlyList<string>> _loadedConditions = [];
+    private Dictionary<string, IReadOnlyList<string>> _writtenConditions = [];
+    private volatile bool _haveSettingsChanged;
     private SortedSet<string> _appliedUnits = new(StringComparer.Ordinal);
     private SortedSet<string> _previousUnits = new(StringComparer.Ordinal);
     private bool _isFirstUpdate = true;
@@ -39,51 +49,45 @@ internal sealed class UnitDropIns(string directory, ChildProcesses children, Kee
     private long? _orderCheckedAt;   // When systemd last reported the unit ordering. Null if it did not respond.
     private HashSet<string> _loggedWarnings = [];   // The ordering warnings that were already logged.
 
-    /// <summary>Sets the timeouts that the configuration gives a unit, for the next update. Thread-safe.</summary>
+    /// <summary>Sets the timeouts that the configuration gives a unit, for the next update.</summary>
     public void SetTimeouts(string unit, UnitTimeouts timeouts)
     {
-        if (_timeouts.GetValueOrDefault(unit) != timeouts) (_timeouts[unit], _haveTimeoutsChanged) = (timeouts, true);
+        if (_timeouts.GetValueOrDefault(unit) != timeouts) (_timeouts[unit], _haveSettingsChanged) = (timeouts, true);
     }
 
-    /// <summary>Returns the timeouts that the configuration gives a unit. Thread-safe.</summary>
+    /// <summary>Returns the timeouts that the configuration gives a unit.</summary>
     public UnitTimeouts GetTimeouts(string unit) => _timeouts.GetValueOrDefault(unit);
+
+    /// <summary>Sets the mount points that a unit needs, for the next update.</summary>
+    public void SetMountPoints(string unit, IReadOnlyList<string> mountPoints)
+    {
+        if (_mountPoints.GetValueOrDefault(unit)?.SequenceEqual(mountPoints) != true)
+            (_mountPoints[unit], _haveSettingsChanged) = (mountPoints, true);
+    }
+
+    /// <summary>Updates the drop-ins at once if the unit's requires any other mount point, as it may just after a change.</summary>
+    public async Task DropConditionsExceptAsync(string unit, IReadOnlyList<string> mountPoints)
+    {
+        if (_loadedConditions.GetValueOrDefault(unit)?.Except(mountPoints).Any() != true) return;
+        await UpdateInTurnAsync(() =>
+        {
+            SetMountPoints(unit, mountPoints);
+            return _appliedUnits;
+        });
+    }
 
     /// <summary>Updates the drop-ins, so that exactly the given units have one.</summary>
     /// <param name="units">
     /// The units that are configured for this node or running on it. A drop-in is removed only after its unit is missing in two consecutive
     /// calls, because a unit in transition can briefly be in neither set.
     /// </param>
-    public async Task UpdateAsync(IEnumerable<string> units)
+    public Task UpdateAsync(IEnumerable<string> units) => UpdateInTurnAsync(() =>
     {
         var current = new SortedSet<string>(units.Where(IsValidUnitName), StringComparer.Ordinal);
         SortedSet<string> wanted = new(current.Union(_previousUnits), StringComparer.Ordinal);
         _previousUnits = current;
-        var isOrderCurrent = wanted.Count == 0
-            || (_orderCheckedAt is { } at && time.GetElapsedTime(at) < OrderCheckInterval);
-        if (!_isFirstUpdate && !_mustReload && !_haveTimeoutsChanged && isOrderCurrent && wanted.SetEquals(_appliedUnits)) return;
-        _haveTimeoutsChanged = false;
-        try
-        {
-            using var outputPipe = new CommandOutputPipe(Path.Combine(directory, "units.answer"));
-            if (await FindUnitDirectoryAsync(outputPipe) is not { } unitDirectory)
-            {
-                _isFirstUpdate = wanted.Count > 0;   // With no units, there is no need to query systemd again.
-                return;
-            }
-
-            _mustReload |= await WriteAsync(unitDirectory, wanted, outputPipe);
-            (_isFirstUpdate, _appliedUnits) = (false, wanted);
-            if (_mustReload) _mustReload = !await ReloadSystemdAsync(outputPipe);
-        }
-        catch (Exception e) when (e is ResourceException or IOException or UnauthorizedAccessException)
-        {
-            if (_isFirstUpdate)
-                log.WriteLine(
-                    $"cannot write systemd drop-ins for the cluster's units, so systemd still restarts them according to their unit files: "
-                    + $"{e.Message}");
-            (_isFirstUpdate, _appliedUnits, _orderCheckedAt) = (false, wanted, time.GetTimestamp());
-        }
-    }
+        return wanted;
+    });
 
     /// <summary>
     /// Removes all drop-ins when the keeper stops permanently. During a host shutdown they are kept, to preserve the stop order.
@@ -105,6 +109,49 @@ internal sealed class UnitDropIns(string directory, ChildProcesses children, Kee
         await UpdateAsync([]);
     }
 
+    private async Task UpdateInTurnAsync(Func<SortedSet<string>> chooseUnits)
+    {
+        await _updating.WaitAsync();
+        try
+        {
+            await ApplyAsync(chooseUnits());
+        }
+        finally
+        {
+            _updating.Release();
+        }
+    }
+
+    private async Task ApplyAsync(SortedSet<string> wanted)
+    {
+        var isOrderCurrent = wanted.Count == 0
+            || (_orderCheckedAt is { } at && time.GetElapsedTime(at) < OrderCheckInterval);
+        if (!_isFirstUpdate && !_mustReload && !_haveSettingsChanged && isOrderCurrent && wanted.SetEquals(_appliedUnits)) return;
+        _haveSettingsChanged = false;
+        try
+        {
+            using var outputPipe = new CommandOutputPipe(Path.Combine(directory, "units.answer"));
+            if (await FindUnitDirectoryAsync(outputPipe) is not { } unitDirectory)
+            {
+                _isFirstUpdate = wanted.Count > 0;   // With no units, there is no need to query systemd again.
+                return;
+            }
+
+            _mustReload |= await WriteAsync(unitDirectory, wanted, outputPipe);
+            (_isFirstUpdate, _appliedUnits) = (false, wanted);
+            if (_mustReload) _mustReload = !await ReloadSystemdAsync(outputPipe);
+            if (!_mustReload) _loadedConditions = _writtenConditions;
+        }
+        catch (Exception e) when (e is ResourceException or IOException or UnauthorizedAccessException)
+        {
+            if (_isFirstUpdate)
+                log.WriteLine(
+                    $"cannot write systemd drop-ins for the cluster's units, so systemd still restarts them according to their unit files: "
+                    + $"{e.Message}");
+            (_isFirstUpdate, _appliedUnits, _orderCheckedAt) = (false, wanted, time.GetTimestamp());
+        }
+    }
+
     /// <summary>Returns systemd's runtime unit directory, or null if the host does not run systemd or systemd does not respond.</summary>
     private async Task<string?> FindUnitDirectoryAsync(CommandOutputPipe outputPipe)
     {
@@ -121,6 +168,7 @@ internal sealed class UnitDropIns(string directory, ChildProcesses children, Kee
     private async Task<bool> WriteAsync(string unitDirectory, SortedSet<string> wanted, CommandOutputPipe outputPipe)
     {
         var isChanged = false;
+        _writtenConditions = [];
         foreach (var path in Directory.Exists(unitDirectory)
             ? Directory.GetFiles(unitDirectory, _fileName, new EnumerationOptions { RecurseSubdirectories = true, MaxRecursionDepth = 1 })
             : [])
@@ -146,10 +194,15 @@ internal sealed class UnitDropIns(string directory, ChildProcesses children, Kee
         foreach (var (unit, properties) in wanted.Zip(known))
         {
             var path = Path.Combine(unitDirectory, $"{unit}.d", _fileName);
-            if ((order is null || !properties.ContainsKey("Id")) && File.Exists(path)) continue;   // until systemd responds again
             var present = File.Exists(path) ? await File.ReadAllTextAsync(path) : "";
+            _writtenConditions[unit] = MountConditions.Parse(present);
+            if ((order is null || !properties.ContainsKey("Id")) && File.Exists(path)) continue;   // until systemd responds again
+
+            // A restarted keeper leaves the conditions as they are until the daemon has sent the configuration.
+            var mountPoints = _writtenConditions[unit] = _mountPoints.GetValueOrDefault(unit) ?? _writtenConditions[unit];
             var timeouts = _timeouts.GetValueOrDefault(unit).FormatOverrides(UnitTimeouts.Parse(properties), defaults, present);
-            var text = BuildDropIn(unit, timeouts, order is not null && order.FindAfterChainToTarget(unit) is null ? successor : null);
+            var text = BuildDropIn(
+                unit, timeouts, mountPoints, order is not null && order.FindAfterChainToTarget(unit) is null ? successor : null);
             if (present != text)
             {
                 Directory.CreateDirectory(Path.GetDirectoryName(path)!);   // The path was built with a parent directory.
@@ -190,11 +243,12 @@ internal sealed class UnitDropIns(string directory, ChildProcesses children, Kee
     /// The value of <c>Before=</c>. Null for a unit that starts after the daemon, because systemd would drop a job to break the
     /// resulting cycle.
     /// </param>
-    private static string BuildDropIn(string unit, string timeouts, string? successor)
+    private static string BuildDropIn(string unit, string timeouts, IReadOnlyList<string> mountPoints, string? successor)
     {
         return $"# Written by membership-keeper: the cluster starts and stops this unit. "
             + $"Gone when it does not any more, and with the next boot.\n"
             + "[Unit]\nCollectMode=inactive\n"   // Keeps systemd from discarding the record of a failed stop.
+            + MountConditions.Format(mountPoints)
             + (successor is null ? "" : $"Before={successor}\n")
             + (unit.EndsWith(".service", StringComparison.Ordinal) ? $"[Service]\nRestart=no\n{timeouts}" : "");
     }

@@ -125,7 +125,7 @@ internal sealed class KeeperReconciler(LocalContext context, KeeperTracker keepe
             Checks = grant.ContinuedNumber > 0 ? null : (spec.Settings, spec.StopTimeout),
         });
         if (IsStopping(grant)) effects.Keeper.Send(CreateStop(instance.Name, grant.StartNumber, spec));
-        else effects.Keeper.Send(CreateStart(instance, grant));
+        else effects.Keeper.Send(startCheck.AddMountPoints(CreateStart(instance, grant), instance));
     }
 
     /// <summary>

@@ -1,3 +1,5 @@
+using Membership.ResourceTypes;
+
 namespace Membership.Failover.Local;
 
 /// <summary>What a node does with a new grant.</summary>
@@ -28,6 +30,20 @@ internal sealed class StartCheck(LocalContext context, KeeperTracker keeper, Act
         if (verdict == StartVerdict.Start && instance.Spec.MayBeMount) verdict = CheckUsers(instance.Spec, staleProbe);
         if (verdict == StartVerdict.Wait) _waiting.Add(key, staleProbe);
         return verdict;
+    }
+
+    /// <summary>Returns the start command with the mount points that the keeper checks, because a mount's last report is old.</summary>
+    public KeeperCommand.Start AddMountPoints(KeeperCommand.Start start, in InstanceView instance)
+    {
+        if (instance.Spec.Capabilities.IsAddress) return start;
+        var mounts = context.Table.ListMounts(instance.Name, context.Self).ToList();
+        List<string> mountPoints = [.. mounts.Select(static mount => mount.FindSettings<MountSettings>()?.At).OfType<string>()];
+        return mountPoints.Count == 0 ? start : start with
+        {
+            MountPoints = mountPoints,
+            MayLackMounts = instance.IsUnmanagedHere
+                && mounts.Exists(mount => !keeper.Entries.ContainsKey(mount.Name) || troubles.Find(mount.Name) is not null),
+        };
     }
 
     public void ForgetEndedGrants()

@@ -16,10 +16,12 @@ internal static class KeeperReadiness
         IReadOnlyList<ResourceSpec> resources, NodeId self, Func<ResourceSpec, bool> isSelected)
     {
         var byName = resources.ToDictionary(static spec => spec.Name);
+        var mounts = new ConfiguredMounts(resources, self);
         return resources.Where(spec => spec.MayRunOn(self) && !spec.Capabilities.RunsInClient && isSelected(spec))
             .Select(spec => new KeeperCommand.AddReadinessTarget(spec.Name, spec.Type, spec.Settings, StartsAfterOthers(spec, byName))
             {
                 StopTimeoutMs = (long?)spec.ConfiguredStopTimeout?.TotalMilliseconds,
+                MountPoints = mounts.ListMountPoints(spec) is [_, ..] mountPoints ? mountPoints : null,
             });
     }
 

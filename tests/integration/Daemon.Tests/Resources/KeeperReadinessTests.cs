@@ -29,4 +29,26 @@ public sealed class KeeperReadinessTests
             [("ip", false), ("mount", false), ("second-ip", true), ("db", true), ("report", true)],
             commands.OfType<KeeperCommand.AddReadinessTarget>().Select(target => (target.Name, target.StartsAfterOthers)));
     }
+
+    [Fact]
+    public void Keeper_learns_the_mount_points_on_which_each_resource_stands()
+    {
+        static ResourceSpec Mount(string name, string at) => new(name, "mount", $$"""{"device":"/dev/a","at":"{{at}}"}""");
+        ResourceSpec[] resources =
+        [
+            Mount("share@n1", "/share") with { CopyOf = "share", Only = [new NodeId(1)] },
+            Mount("data", "/data"),
+            Mount("logs", "/logs") with { With = "data" },
+            new("ip", "ip", "{}") { With = "data" },
+            new("db", "systemd", "{}") { With = "ip", After = ["logs"] },
+            new("neighbour", "systemd", "{}") { With = "data", IsIndependent = true },
+            new("web", "systemd", "{}") { WithCopy = ["share"], After = ["data"] },
+        ];
+
+        var targets = KeeperReadiness.CreateCommands(resources, new NodeId(1)).OfType<KeeperCommand.AddReadinessTarget>();
+
+        Assert.Equal(
+            ["logs: /data", "db: /data /logs", "web: /share"],
+            from target in targets where target.MountPoints is not null select $"{target.Name}: {string.Join(' ', target.MountPoints!)}");
+    }
 }

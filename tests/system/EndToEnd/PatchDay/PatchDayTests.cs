@@ -113,6 +113,27 @@ public sealed class PatchDayTests(ITestOutputHelper output)
     }
 
     [LabFact]
+    public async Task Unit_starts_neither_by_hand_nor_by_its_package_nor_by_the_cluster_without_its_mount()
+    {
+        using var lab = new DebianLab(output.WriteLine, hosts: 2);
+        await StartAsync(lab);
+        await lab.WaitUntilAsync("n2", "systemctl show --property=Restart mariadb | grep =no && systemctl cat mariadb | grep IsMountPoint");
+
+        lab.Run("n2", "systemctl enable mariadb && apt-get install --reinstall mariadb-server && systemctl start mariadb");
+        Assert.Equal("inactive", lab.Execute("n2", "systemctl is-active mariadb").Output.Trim());
+
+        // The lazy unmount succeeds although the service is running, and the mount's next check is seconds away.
+        lab.WriteFile(
+            "n1", "/run/systemd/system/mariadb.service.d/record.conf",
+            "[Service]\nExecStartPre=+/bin/sh -c 'mountpoint /var/lib/mysql >>/run/starts'\n");
+        lab.Run("n1", "systemctl daemon-reload && umount --lazy /var/lib/mysql && systemctl stop mariadb");
+
+        await lab.WaitUntilAsync("n1", "test -s /run/starts && mariadb -e 'select 1'");
+        Assert.Equal("/var/lib/mysql is a mountpoint", lab.Run("n1", "cat /run/starts").Trim());
+        Assert.Empty(lab.ReadFencings());
+    }
+
+    [LabFact]
     public async Task Grouping_unit_follows_the_upgrade_of_its_parts_but_does_not_wait_for_an_unrelated_package()
     {
         using var lab = new DebianLab(output.WriteLine);
