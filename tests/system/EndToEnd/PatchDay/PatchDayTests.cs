@@ -115,7 +115,7 @@ public sealed class PatchDayTests(ITestOutputHelper output)
     [LabFact]
     public async Task Unit_starts_neither_by_hand_nor_by_its_package_nor_by_the_cluster_without_its_mount()
     {
-        using var lab = new DebianLab(output.WriteLine, hosts: 2);
+        using var lab = new DebianLab(output.WriteLine);
         await StartAsync(lab);
         await lab.WaitUntilAsync("n2", "systemctl show --property=Restart mariadb | grep =no && systemctl cat mariadb | grep IsMountPoint");
 

@@ -12,12 +12,12 @@ public sealed class StopTimeoutTests(ITestOutputHelper output)
     public async Task Only_a_healthy_unit_without_a_configured_timeout_gets_its_own_longer_limit()
     {
         string[] units = ["healthy", "failing", "limited"];
-        using var lab = new DebianLab(output.WriteLine, hosts: 2);
+        using var lab = new DebianLab(output.WriteLine);
         foreach (var unit in units)
         {
             lab.WriteFile(
                 "n1", $"/etc/systemd/system/{unit}.service",
-                $"[Service]\nTimeoutStopSec=15min\nKillMode=mixed\n"
+                "[Service]\nTimeoutStopSec=15min\nKillMode=mixed\n"
                 + $"ExecStart=/bin/sh -c 'trap \"sleep 75; touch /lab/{unit}.flushed; exit\" TERM; sleep 1d & wait'\n");
         }
 
