@@ -21,7 +21,7 @@ internal sealed class SystemdType(KeeperServices services) : IResourceType
     {
         var settings = SystemdSettings.Parse(run.Record.Settings);
         services.Units.Add(this, settings.Unit);
-        return new SystemdResource(settings, run, services);
+        return new SystemdResource(settings, run, services, _dropIns);
     }
 
     public async Task<IReadOnlyDictionary<string, ScannedState>> ScanAsync(IReadOnlyList<KeeperCommand.AddScanTarget> targets)
@@ -44,7 +44,10 @@ internal sealed class SystemdType(KeeperServices services) : IResourceType
         {
             RefreshAsync = () => _scanner.RefreshLoadStateAsync(settings.Unit),
             OnWatched = () =>
-                _dropIns.SetTimeouts(settings.Unit, new(ToDuration(settings.ConfiguredStartTimeoutMs), ToDuration(target.StopTimeoutMs))),
+            {
+                _dropIns.SetTimeouts(settings.Unit, new(ToDuration(settings.ConfiguredStartTimeoutMs), ToDuration(target.StopTimeoutMs)));
+                _dropIns.SetMountPoints(settings.Unit, target.MountPoints ?? []);
+            },
         };
     }
 

@@ -29,6 +29,6 @@ internal sealed class KeeperModule(
             || (keeper.Lease.HasPage && resources.Current?.State is { Resources.Count: > 0 } or { LocalResources.Count: > 0 });
         if (!HasBegunHandover) return Task.CompletedTask;
         var handover = Handover.HandOverAsync(isSigTerm, node.CurrentConfiguration.Value, startupConfiguration.Resources);
-        return Task.WhenAll(handover, SystemdJobs.ExpediteStartsAsync(handover, () => keeper.Status.IsResponding == false));
+        return Task.WhenAll(handover, SystemdJobs.ExpediteKeeperStartAsync(handover, () => keeper.Status.IsResponding == false));
     }
 }

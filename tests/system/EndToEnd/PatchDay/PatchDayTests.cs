@@ -78,6 +78,24 @@ public sealed class PatchDayTests(ITestOutputHelper output)
     }
 
     [LabFact]
+    public async Task Crash_of_the_daemon_during_a_slow_start_fences_nothing()
+    {
+        using var lab = new DebianLab(output.WriteLine);
+        await StartAsync(lab);
+        await lab.WaitUntilAsync("n1", "systemctl show --property=Before mariadb | grep membership");
+        lab.SlowDownMariaDb(BeyondRestartLease, TimeSpan.Zero);
+        lab.Run("n1", "systemctl restart --no-block mariadb");
+        await lab.WaitUntilAsync("n1", "systemctl show --property=ActiveState mariadb | grep =activating");
+
+        lab.Run("n1", "systemctl kill --signal=KILL membershipd");
+
+        await lab.WaitUntilAsync("n1", "systemctl show --property=NRestarts membershipd | grep =1 && systemctl is-active membershipd");
+        Assert.Equal("activating", lab.Execute("n1", "systemctl is-active mariadb").Output.Trim());
+        await lab.WaitUntilRunningAsync("db-ip", "n1");
+        Assert.Empty(lab.ReadFencings());
+    }
+
+    [LabFact]
     public async Task Package_that_stops_its_unit_is_left_to_finish_and_the_unit_is_started_once()
     {
         using var lab = new DebianLab(output.WriteLine);
@@ -92,6 +110,27 @@ public sealed class PatchDayTests(ITestOutputHelper output)
 
         await AssertUndisturbedAsync(lab, before);
         Assert.Equal("Status: install ok installed", lab.Run("n1", "cat /run/starts").Trim());
+    }
+
+    [LabFact]
+    public async Task Unit_starts_neither_by_hand_nor_by_its_package_nor_by_the_cluster_without_its_mount()
+    {
+        using var lab = new DebianLab(output.WriteLine);
+        await StartAsync(lab);
+        await lab.WaitUntilAsync("n2", "systemctl show --property=Restart mariadb | grep =no && systemctl cat mariadb | grep IsMountPoint");
+
+        lab.Run("n2", "systemctl enable mariadb && apt-get install --reinstall mariadb-server && systemctl start mariadb");
+        Assert.Equal("inactive", lab.Execute("n2", "systemctl is-active mariadb").Output.Trim());
+
+        // The lazy unmount succeeds although the service is running, and the mount's next check is seconds away.
+        lab.WriteFile(
+            "n1", "/run/systemd/system/mariadb.service.d/record.conf",
+            "[Service]\nExecStartPre=+/bin/sh -c 'mountpoint /var/lib/mysql >>/run/starts'\n");
+        lab.Run("n1", "systemctl daemon-reload && umount --lazy /var/lib/mysql && systemctl stop mariadb");
+
+        await lab.WaitUntilAsync("n1", "test -s /run/starts && mariadb -e 'select 1'");
+        Assert.Equal("/var/lib/mysql is a mountpoint", lab.Run("n1", "cat /run/starts").Trim());
+        Assert.Empty(lab.ReadFencings());
     }
 
     [LabFact]
