@@ -49,6 +49,27 @@ public sealed class PatchDayTests(ITestOutputHelper output)
     }
 
     [LabFact]
+    public async Task Needrestart_on_the_last_node_of_a_pair_leaves_the_database_alone()
+    {
+        const string ShowProcesses = "systemctl show --property=MainPID mariadb membershipd";
+        using var lab = new DebianLab(output.WriteLine, hosts: 2);
+        await StartAsync(lab, otherResources: "");
+        lab.Run("n2", "systemctl stop membershipd");
+        lab.Crash("n2");
+        lab.WriteFile("n1", "/etc/needrestart/conf.d/database.conf", "$nrconf{override_rc}{qr(^mariadb)} = 0;\n");
+        var before = lab.Run("n1", ShowProcesses).Split('\n', StringSplitOptions.RemoveEmptyEntries);
+
+        lab.Run("n1", "apt-get install --reinstall libc6 && needrestart -l -r a");
+
+        await lab.WaitUntilAsync("n1", "mbr check quorum --warn 0 || test $? = 1");
+        await lab.WaitUntilRunningAsync("db-ip", "n1");
+        var after = lab.Run("n1", ShowProcesses).Split('\n', StringSplitOptions.RemoveEmptyEntries);
+        Assert.Equal(before[0], after[0]);
+        Assert.NotEqual(before[1], after[1]);
+        Assert.True(lab.HasAddress("n1", "10.0.0.100"));
+    }
+
+    [LabFact]
     public async Task Daemon_and_keeper_restart_in_any_order_and_beside_a_slow_service()
     {
         using var lab = new DebianLab(output.WriteLine);

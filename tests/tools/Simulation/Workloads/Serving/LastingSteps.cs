@@ -97,6 +97,7 @@ internal sealed class LastingSteps(SimulationRun run, ObservedHosts observed)
             // The command is typed on the host itself, so that it never has to guess what it has missed.
             case "standby" or "online" when host.Node is { Resources.IsPrimary: true } node:
                 host.SubmitOperatorCommand(new Operation.Standby(host.Id, kind == "standby"), timeout: Second);
+                observed[host].IsStandby |= kind == "standby";
                 observed.Wait(2 * Second);
                 observed[host].IsStandby = node.Resources.Standby.Contains(host.Id);
                 break;

@@ -118,10 +118,11 @@ internal sealed class ObservedHosts(SimulationRun run, ReplicatedDatabase? datab
         foreach (var host in run.Hosts)
         {
             var history = this[host];
-            if (host != primary && (isNew || !open.WaitsFor(host.Id) || !members.Contains(host))) history.UnawaitedAt = Now;
+            var isLeftOut = host != primary && (!members.Contains(host) || history.IsStandby);
+            if (isLeftOut || (host != primary && (isNew || !open.WaitsFor(host.Id)))) history.UnawaitedAt = Now;
             history.HasBeenSolePrimary = host == primary && members.Count == 1
                 && (history.HasBeenSolePrimary || Now - _noSolePrimaryAt >= RecordTime);
-            history.OutOfStep = !members.Contains(host) ? Verdict.MayLackWrites
+            history.OutOfStep = isLeftOut ? Verdict.MayLackWrites
                 : host == primary || (Now - history.UnawaitedAt >= RecordTime && open.WaitsFor(host.Id)) ? null
                 : history.OutOfStep ?? (isNew ? Verdict.JustPromoted : null);
         }
