@@ -57,7 +57,8 @@ internal static class GraceSuites
         if (run.Choose()) run.RunNow(() => run.Isolate(peer));
         if (run.Choose()) run.RunNow(() => peer.Start(hasDisk: true));
         scenario.Interleave(last, last.StopForRestart);
-        scenario.Expect("I60: the daemon does not leave", () => !last.IsRunning);
+        run.AdvanceTime(10 * Second, () => !last.IsRunning);
+        run.Assert(!last.IsRunning, "I60: the daemon does not leave");
         if (run.Choose()) run.RunNow(() => peer.Start(hasDisk: true));
         run.AdvanceTime(run.Choose(3) * 4 * Second);
         run.RunNow(() => last.Start(hasDisk: true));
