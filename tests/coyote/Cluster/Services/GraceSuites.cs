@@ -56,7 +56,8 @@ internal static class GraceSuites
         run.AdvanceTime(3 * Second);
         if (run.Choose()) run.RunNow(() => run.Isolate(peer));
         if (run.Choose()) run.RunNow(() => peer.Start(hasDisk: true));
-        scenario.Interleave(last, last.StopForRestart);
+        run.Explore(run.Choose(40));
+        run.RunNow(last.StopForRestart);
         run.AdvanceTime(10 * Second, () => !last.IsRunning);
         run.Assert(!last.IsRunning, "I60: the daemon does not leave");
         if (run.Choose()) run.RunNow(() => peer.Start(hasDisk: true));
