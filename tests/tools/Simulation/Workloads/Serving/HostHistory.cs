@@ -28,6 +28,9 @@ internal sealed class HostHistory
     /// <summary>The witness has restarted since the last meeting.</summary>
     public bool WitnessHasRestarted { get; set; }
 
+    /// <summary>Since the last meeting, this host has been primary in a view without some node, with or without quorum.</summary>
+    public bool WasPrimaryApart { get; set; }
+
     /// <summary>Why a primary has run without waiting for this copy; null once it has waited for some time again.</summary>
     public Verdict? OutOfStep { get; set; }
 

@@ -87,8 +87,9 @@ internal sealed class ObservedHosts(SimulationRun run, ReplicatedDatabase? datab
         {
             var history = this[host];
             history.WitnessVotedWithout |= run.Witness?.GrantMembers is [_, ..] granted && granted.All(member => member.Node != host.Id);
+            history.WasPrimaryApart |= host.Copy is { IsPrimary: true } && host.LastRegularView?.Members.Count < run.Hosts.Count;
             if (Now - _apartAt < RecordTime) continue;
-            history.WitnessVotedWithout = history.WitnessHasRestarted = history.HasPausedSinceMeeting = false;
+            history.WitnessVotedWithout = history.WitnessHasRestarted = history.HasPausedSinceMeeting = history.WasPrimaryApart = false;
         }
 
         if (database is not null) SampleCopies(database, quorate);

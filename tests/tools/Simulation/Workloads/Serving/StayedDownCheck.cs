@@ -22,7 +22,8 @@ internal sealed class StayedDownCheck(SimulationRun run, ObservedHosts observed,
 
         // A primary that went on alone may have acknowledged no write, and the statement is false all the same.
         var losesWrites = !observed.HasAllWrites(survivor);
-        var isTrue = observed[survivor] is { OutOfStep: null, WitnessVotedWithout: false };
+        var isTrue = observed[survivor] is { OutOfStep: null, WitnessVotedWithout: false }
+            && !absent.Exists(host => observed[host].WasPrimaryApart);
         if (losesWrites) database.MayLoseWritesOn.Add(survivor.Id);
         survivor.SubmitOperatorCommand(new Operation.Promote(Name, survivor.Id, MayLoseWrites: false) { StayedDown = set.Unheard });
         Expect("the statement has not started the database", () => observed.ListDown().Count == 0);
