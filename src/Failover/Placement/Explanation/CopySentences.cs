@@ -89,10 +89,12 @@ internal static class CopySentences
             && set.FindObstacle(copy.Node) == PromotionObstacle.Recovering;
     }
 
-    private static NodeText DescribeStatement(CopySet set) =>
-        set.FindCopyForStatement() is { } node
-            ? (NodeText)$"if it has not run without node {node}, use mbr resource promote {set.Spec.Name} NODE --stayed-down ABSENT; "
-            : "";
+    private static NodeText DescribeStatement(CopySet set)
+    {
+        if (set.FindCopyForStatement() is not { } node) return "";
+        var options = NodeText.Join(" ", set.Unheard.Select(static absent => (NodeText)$"--stayed-down {absent}"));
+        return $"if it has not run without node {node}, use mbr resource promote {set.Spec.Name} {node} {options}; ";
+    }
 
     /// <summary>Explains why the primary acknowledges no writes.</summary>
     public static CodedSentence DescribeBlockedWrites(CopySet set)
