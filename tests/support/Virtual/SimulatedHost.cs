@@ -177,7 +177,9 @@ public sealed partial class SimulatedHost : INodeEffects, INodeObserver, IKeeper
         Installer?.OnDaemonStarting(hasDisk);
         _recordedLease = null;
         var sequence = Disk.ReadHighestRingSequence();
-        Node = _world.CreateNode(this, sequence, new Predecessor(_storedInheritance, Keeper.HasLease));
+
+        // A daemon without resources has no lease page.
+        Node = _world.CreateNode(this, sequence, _world.HasResources ? new Predecessor(_storedInheritance, Keeper.HasLease) : default);
         _storedInheritance = Inheritance.None;
         _world.WriteTraceLine(this, $"started incarnation {IncarnationId.ShortId:x16} after ring sequence {sequence:x}");
         Node.Start(LocalTime, this);

@@ -90,13 +90,24 @@ public sealed class DaemonRestartTests
     }
 
     [Fact]
-    public void No_grace_period_is_granted_while_an_absent_node_can_be_quorate_alone()
+    public void No_grace_period_is_granted_while_an_absent_node_can_be_quorate_alone_under_an_earlier_configuration()
+    {
+        var cluster = new FailoverTestCluster(3, "db", quorateAloneCount: 1);
+        cluster.FormViews([2, 3]);
+        cluster.RunForSeconds(2);
+
+        Assert.False(cluster[2].AnnounceRestart(GracePeriod));
+    }
+
+    [Fact]
+    public void Node_of_a_pair_gets_a_grace_period_without_its_peer_but_no_unlimited_one()
     {
         var pair = new FailoverTestCluster(2, "db", quorateAloneCount: 2);
         pair.FormViews([1], [2]);
         pair.RunForSeconds(2);
 
-        Assert.False(pair[1].AnnounceRestart(GracePeriod));
+        Assert.False(pair[1].AnnounceRestart(null));
+        Assert.True(pair[1].AnnounceRestart(GracePeriod));
     }
 
     [Fact]

@@ -147,6 +147,10 @@ internal sealed class ServiceScenario(ClusterIteration run)
     public void RepairAndAwaitRecovery()
     {
         run.RunNow(Repair);
+
+        // The condition below is evaluated at events, and there are none without a daemon.
+        if (!run.Hosts.Any(static host => host.IsRunning)) run.RunNow(() => StartHost(run.Hosts[0]));
+
         // A watchdog that has missed its feeds may still reset its host.
         if (run.Hosts[0].HasWatchdog) run.AdvanceTime(ServiceSetup.WatchdogTimeout);
         Expect("I52, I56: the cluster does not recover after the faults have ended", () =>

@@ -160,8 +160,8 @@ internal sealed class LastingSteps(SimulationRun run, ObservedHosts observed)
     /// <summary>The oracle would accept any outage whose data is elsewhere, so it cannot see a stop that leaves a copy behind.</summary>
     private void CheckCopiesAreLevel(List<SimulatedHost> lastQuorum)
     {
-        if (lastQuorum.Find(host => !observed.HasAllWrites(host) && observed[host] is { IsStandby: false, OutOfStep: not Verdict.JustPromoted })
-            is { } behind)
+        var inSync = lastQuorum.FindAll(host => observed[host] is { IsStandby: false, OutOfStep: not Verdict.JustPromoted });
+        if (inSync.Find(host => !observed.HasAllWrites(host)) is { } behind)
             throw new InvariantViolationException("I113", $"the primary has acknowledged writes without node {behind.Id} during the stop");
     }
 
