@@ -93,8 +93,7 @@ internal static class BlockedStates
         ["pinned by a hold"] = new(ReasonCodes.KeptForHold, "db prefer=1; web with=db", StandbyUnderHold),
         ["node of a hold is lost"] = new(ReasonCodes.NoEligibleNode, "db prefer=1; web with=db", LoseNodeOfHold)
         {
-            Repair = ("The hold on web keeps its group on n1, which is absent", static _ => { }
-            ),
+            Repair = ("The hold on web keeps its group on n1, which is absent", static lab => lab.RunForSeconds(1)),
         },
         ["stopped during a hold"] = new(ReasonCodes.HeldNotRunning, Db, static lab => DuringHold(lab, lab[1].StopByHand)),
         ["sick during a hold"] = new(ReasonCodes.HeldCheckFails, Db, static lab => DuringHold(lab, lab[1].FailCheck)),
