@@ -82,7 +82,8 @@ internal sealed class ObservedHosts(SimulationRun run, ReplicatedDatabase? datab
     {
         var quorate = run.Hosts.Where(static host => host.Node is { Quorum.IsQuorate: true }).ToList();
         foreach (var host in quorate) SampleQuorate(host, this[host]);
-        if (!run.Hosts.All(run.IsSettled) || run.Witness is { HasGrantedSinceStart: false }) _apartAt = Now;
+        if (!run.Hosts.All(host => run.IsSettled(host) && !this[host].IsCut) || run.Witness is { HasGrantedSinceStart: false })
+            _apartAt = Now;
         foreach (var host in run.Hosts)
         {
             var history = this[host];
