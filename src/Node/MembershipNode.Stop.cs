@@ -81,6 +81,9 @@ public sealed partial class MembershipNode
             || (DoOthersNeedDoubtfulWitness(now) && Resources.Resources.Any(each => each.Owner is { } owner && owner != Self)))
         && (Resources.IsPrimary || now < Replication.LeaseExpiresAt);
 
+    /// <inheritdoc cref="FailoverNode.AreOtherDeparturesDue"/>
+    public bool AreOtherDeparturesDue => _resources.Failover.AreOtherDeparturesDue;
+
     /// <inheritdoc cref="FailoverNode.BeginRestartWithinGrace"/>
     public bool BeginRestartWithinGrace(Instant now, INodeEffects effects)
     {

@@ -70,6 +70,7 @@ public sealed class ShutdownHandover(MembershipNode node, IHandoverHost host, Sh
         Voting,
         Storing,
         Departing,
+        RecordingDepartures,
         Complete,
     }
 
@@ -112,8 +113,12 @@ public sealed class ShutdownHandover(MembershipNode node, IHandoverHost host, Sh
             // A later quorum may have only this disk to show that the grants have ended. Without it, that quorum waits for their nodes.
             Step.Storing when node.Replication.IsFullyPersisted || elapsed >= AcknowledgementTimeout =>
                 node is { HasReleasedResources: true, HoldsNoResources: false } ? Step.AwaitingView : Depart(now, effects),
-            Step.Departing when node.IsDepartureComplete => Step.Complete,
+            Step.Departing when node.IsDepartureComplete => Step.RecordingDepartures,
             Step.Departing when elapsed >= DepartureTimeout => Report(HandoverEvent.DepartureTimedOut, Step.Complete),
+
+            // Whichever node starts first after a stop of the whole cluster must know that the others stopped cleanly, or it fences them.
+            Step.RecordingDepartures when (!node.AreOtherDeparturesDue && node.Replication.IsFullyPersisted)
+                || elapsed >= AcknowledgementTimeout => Step.Complete,
             _ => _step,
         };
     }

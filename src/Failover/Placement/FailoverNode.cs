@@ -120,6 +120,9 @@ public sealed class FailoverNode : IInlineReplicatedTable
     /// <summary>True once the departure that <see cref="Depart"/> began has been ordered.</summary>
     public bool HasDeparted => _shutdown.HasDeparted;
 
+    /// <inheritdoc cref="ShutdownCoordinator.AreOtherDeparturesDue"/>
+    public bool AreOtherDeparturesDue => _shutdown.AreOtherDeparturesDue;
+
     bool IReplicatedTable.IsUnused => _context.OwnResources.Count == 0 && _fencing.Plan.Devices.Count == 0 && Table.IsUnused;
 
     IReadOnlyCollection<NodeId> IReplicatedTable.ConfirmedDown => Table.AccountedFor;
@@ -552,6 +555,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
             LeaseEnd = _rideThrough.LeaseEnd,
             GraceEnds = _rideThrough.GraceEnds.ToDictionary(),
             Rank = _context.Rank,
+            IsDeparting = _context.IsDeparting,
             Inheritance = _shutdown.Inheritance,
             FencingTurns = _fencing.Turns.ToDictionary(),
         };

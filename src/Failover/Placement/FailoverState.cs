@@ -186,6 +186,9 @@ public sealed record FailoverState(
     /// <summary>When this node may first fence each absent node that must be fenced: after the grace, and in its turn.</summary>
     public IReadOnlyDictionary<NodeId, Instant> FencingTurns { get; init; } = ReadOnlyDictionary<NodeId, Instant>.Empty;
 
+    /// <summary>This node has begun its departure, so it must not ask the witness for its votes in a new view.</summary>
+    public bool IsDeparting { get; init; }
+
     /// <summary>What the next daemon on this host may take over while this one's lease is valid.</summary>
     public Inheritance Inheritance { get; init; }
 

@@ -47,6 +47,7 @@ internal sealed class RingObserver(
     private readonly WakeupBatch _wakeups = new();
     private Instant _now;
     private long _nowMonotonicNanoseconds;   // _now expressed as CLOCK_MONOTONIC nanoseconds
+    private bool _isDeparting;
     private bool _viewInstalled;
     private bool _quorumChanged;
     private bool _configurationChanged;
@@ -76,7 +77,7 @@ internal sealed class RingObserver(
         var installed = records.Views.Add(view, records.Deliveries.NextPosition, _nowMonotonicNanoseconds);
         records.Deliveries.AppendView(installed.Revision, _nowMonotonicNanoseconds);
         if (!view.IsTransitional) records.States.OnViewInstalled(view, _now);
-        witness?.InstallView(view);
+        if (!_isDeparting) witness?.InstallView(view);
         if (!view.IsTransitional) keeper?.ConfirmedDown?.Remove([.. view.Members.Select(static member => member.Node)]);
         if (!view.IsTransitional) problems?.SetMembers([.. view.Members.Select(static member => member.Node)]);
         configuration?.NotifyChanged();
@@ -137,6 +138,7 @@ internal sealed class RingObserver(
     {
         RecordResources?.Invoke(state);
         witness?.Rank = state.Rank;
+        _isDeparting = state.IsDeparting;
         _unpublishedResources = _unpublishedResources is { Applied.Count: > 0 } replaced
             ? state with { Applied = [.. replaced.Applied, .. state.Applied] }
             : state;

@@ -111,7 +111,7 @@ public sealed class VirtualWitness
         if (client.Generation != host.DaemonGeneration) client.Start(host.DaemonGeneration);
         if (FollowsConfiguration && !Follow(client, node.Configuration.Active.Options)) return;
         var lease = client.Lease!; // not null: the client has been started
-        if (host.LastRegularView is { } view
+        if (host.LastRegularView is { } view && !node.Resources.IsDeparting
             && lease.RecordObservation(new ViewObservation(view, client.WasQuorate, node.Quorum)
             {
                 Era = host.HighestTableEra,

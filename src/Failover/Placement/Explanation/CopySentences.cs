@@ -91,7 +91,11 @@ internal static class CopySentences
 
     private static NodeText DescribeStatement(CopySet set)
     {
-        if (set.FindCopyForStatement() is not { } node) return "";
+        // In two-node mode, the copy itself starts only once the absent node is known to be off.
+        var unstarted = set.Copies.FirstOrDefault(copy =>
+            copy is { IsReachable: true, Report: null } && set.Record?.HasNode(copy.Node) == true);
+        if ((set.FindCopyForStatement() ?? unstarted?.Node) is not { } node) return "";
+        if (set.Unheard.Any(unheard => set.FindCopy(unheard) is { IsReachable: true })) return "";
         var options = NodeText.Join(" ", set.Unheard.Select(static absent => (NodeText)$"--stayed-down {absent}"));
         return $"if it has not run without node {node}, use mbr resource promote {set.Spec.Name} {node} {options}; ";
     }

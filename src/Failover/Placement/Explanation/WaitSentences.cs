@@ -149,6 +149,8 @@ internal sealed class WaitSentences(NodeEvidence nodes, FencingPolicy fencing, I
         FencingOutlookKind.Watchdog => $"its watchdog resets that node within {outlook.WatchdogWait.TotalSeconds:F0} s of lease expiry",
         FencingOutlookKind.Grace => "that node may still return within the grace",
         FencingOutlookKind.WillFence => $"node {outlook.Member} will fence that node unless it returns",
+        FencingOutlookKind.WillFenceAfterStartup =>
+            $"node {outlook.Member} will fence that node two minutes after its own start, unless it joins or you hold the resource",
         FencingOutlookKind.Querying => $"node {outlook.Member} is querying that node's fence devices",
         FencingOutlookKind.TooManyAttempts =>
             $"fencing was attempted {NodePowerRecord.AttemptsPerHourMax} times within an hour and is not tried again: inspect that node",

@@ -15,6 +15,9 @@ internal enum FencingOutlookKind : byte
 
     WillFence,
 
+    /// <summary>The member has not met the node, and fences it once its own daemon has run for long enough.</summary>
+    WillFenceAfterStartup,
+
     /// <summary>A member is about to query the node's fence devices.</summary>
     Querying,
 

@@ -139,6 +139,7 @@ internal sealed class FencingPolicy(FencingState state, ActivityTable activity, 
         {
             { DevicesRespond: false } => FencingOutlookKind.DevicesSilent,
             { MayFence: true } when need == FencingNeed.Off => FencingOutlookKind.WillFence,
+            _ when need == FencingNeed.Off && MayFenceUnmet(node) => FencingOutlookKind.WillFenceAfterStartup,
             { WasQueried: false } => FencingOutlookKind.Querying,
             _ => FencingOutlookKind.StatusOnly,
         };
@@ -168,6 +169,10 @@ internal sealed class FencingPolicy(FencingState state, ActivityTable activity, 
         grant is { RequestsFencing: true, IsSuperseded: false, Node: var node } && !instance.IsHeld && HasAttemptsLeft(Records.Find(node))
         && demand.CanRunElsewhere(instance, node) && !demand.WasFencedInVain(instance, grant.Number)
         && GetExecutors(node).Any(static executor => executor.Capability.MayFence);
+
+    private bool MayFenceUnmet(NodeId node) =>
+        quorum is { IsQuorate: true } && !quorum.NodesQuorateAlone.Contains(node) && !quorum.OutdatedMembers.Contains(node)
+        && !Nodes.IsMember(node);
 
     private bool IsFencingJustified(NodeId node)
     {

@@ -39,6 +39,11 @@ internal sealed class ShutdownCoordinator(LocalContext context, KeeperTracker ke
 
     public bool HasDeparted => _stage == DepartureStage.Complete;
 
+    /// <summary>True while the quorum is ending, and a member that leaves too has not announced its departure.</summary>
+    public bool AreOtherDeparturesDue =>
+        context.IsLive && context.Table.State is { EndingQuorum.Count: > 0 } state
+        && state.Members.Any(member => member.Value.IsLeaving && !state.Nodes.Departures.ContainsKey(member.Key));
+
     /// <summary>The time at which the departure stops waiting for its final probe.</summary>
     public Instant NextDeadline { get; private set; } = Instant.Never;
 

@@ -38,6 +38,11 @@ internal static class BlockedResourceProblems
             && CopyProblems.AdviseOnUnheardNodes(facts, set, problem) is { } statement)
             return statement;
 
+        if (root.Code == ReasonCodes.RecordMayBeStale
+            && state.Resources.FirstOrDefault(each => each.Spec.CopyOf == name && each is { LostWith: not null, NeedsOperator: true })
+                is { LostWith: { } awaited })
+            return AdviseOnLostNode(facts, name, awaited, problem);
+
         // Nothing is fenced for a resource that no member may run.
         if (root.LostWith is { } lost)
             return (root.Wanted is null ? FindStandbyAdvice(facts, root, problem) : null) ?? AdviseOnLostNode(facts, name, lost, problem);
@@ -55,7 +60,8 @@ internal static class BlockedResourceProblems
     public static string? AdviseOnLostHold(ProblemFacts facts, ResourceStatus resource) =>
         resource.HeldOn is { } node && !IsMember(facts, node)
             ? $"The hold on {resource.Spec.Name} keeps its group on {facts.NameOf(node)}, which is absent. "
-                + "Bring that node back, or release the hold to let the group start elsewhere."
+                + "Bring that node back, or release the hold to let the group start elsewhere. If the group may still run there, also "
+                + $"power that host off and run `mbr node confirm-down {facts.NameOf(node)}`."
             : null;
 
     /// <summary>Reports a running exclusive resource that could not start on another node, because some node cannot be probed.</summary>

@@ -61,12 +61,12 @@ public sealed class PatchDayTests(ITestOutputHelper output)
 
         lab.Run("n1", "apt-get install --reinstall libc6 && needrestart -l -r a");
 
-        await lab.WaitUntilAsync("n1", "mbr check quorum --warn 0 || test $? = 1");
+        await lab.WaitUntilAsync("n1", "{ mbr check quorum || true; } | grep 'quorate=1'");
         await lab.WaitUntilRunningAsync("db-ip", "n1");
         var after = lab.Run("n1", ShowProcesses).Split('\n', StringSplitOptions.RemoveEmptyEntries);
         Assert.Equal(before[0], after[0]);
         Assert.NotEqual(before[1], after[1]);
-        Assert.True(lab.HasAddress("n1", "10.0.0.100"));
+        Assert.True(lab.HasAddress("n1", "10.0.0.110"));
     }
 
     [LabFact]

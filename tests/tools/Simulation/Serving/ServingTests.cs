@@ -23,6 +23,9 @@ public sealed class ServingTests(ITestOutputHelper output)
     [InlineData(Pair + Copies, "power-loss node=2;restart node=1 after=0.5")]
     [InlineData(Witness, "blackout fates=hb")]
     [InlineData(Witness, "hang node=1;restart node=2 after=2")]
+    [InlineData(Witness + ";uneven-disks yes", "cluster-stop fates=sb witness-too=yes")]
+    [InlineData(Witness + ";uneven-disks yes;proof none", "cluster-stop fates=bs")]
+    [InlineData(Witness + ";uneven-disks yes;proof none", "cluster-stop fates=sb")]
     [InlineData("proof bmc", "blackout fates=obb")]
     [InlineData("proof none" + Copies, "one-by-one order=321 fates=obb")]
     public void Survivors_serve(string settings, string steps) => Assert.Equal(nameof(Verdict.Serves), Play(settings, steps));

@@ -19,6 +19,9 @@ internal sealed class HostHistory
     /// <summary>The host's last daemon with quorum announced its departure to other members.</summary>
     public bool LeftCleanly { get; set; }
 
+    /// <summary>How often the host had been fenced when the whole cluster was stopped; null once its daemon has started again.</summary>
+    public int? FencingsAtClusterStop { get; set; }
+
     /// <summary>The host ran the exclusive service when it last had quorum.</summary>
     public bool WasOwner { get; set; }
 

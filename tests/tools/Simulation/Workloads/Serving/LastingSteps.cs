@@ -144,6 +144,7 @@ internal sealed class LastingSteps(SimulationRun run, ObservedHosts observed)
         }
 
         if (wasWhole) CheckCopiesAreLevel(kind == "one-by-one" ? hosts[^CountLastQuorum()..] : hosts);
+        if (wasWhole && kind == "cluster-stop") hosts.ForEach(host => observed[host].FencingsAtClusterStop = host.TimesFenced);
         if (restartsWitness) SetWitness(isUp: false);
         observed.Wait(20 * Second);
         if (restartsWitness) SetWitness(isUp: true);

@@ -41,6 +41,7 @@ internal sealed class ObservedHosts(SimulationRun run, ReplicatedDatabase? datab
             var history = this[host];
             history.HasJustResumed |= !host.Keeper.HasLease || host.LastDepartureAt > history.DaemonStartedAt;
             (history.HasDaemonMetAll, history.DaemonStartedAt, _apartAt) = (false, Now, Now);
+            history.FencingsAtClusterStop = null;
             history.HasPausedSinceMeeting |= history.HasJustResumed;
         };
         run.World.ViewInstalled = (host, view) => this[host].HasDaemonMetAll |= view.Members.Count == run.Hosts.Count;
@@ -87,6 +88,8 @@ internal sealed class ObservedHosts(SimulationRun run, ReplicatedDatabase? datab
         foreach (var host in run.Hosts)
         {
             var history = this[host];
+            if (host.TimesFenced > history.FencingsAtClusterStop)
+                throw new InvariantViolationException("I60", $"node {host.Id} is fenced, although it was stopped with the whole cluster");
             history.WitnessVotedWithout |= run.Witness?.GrantMembers is [_, ..] granted && granted.All(member => member.Node != host.Id);
             history.WasPrimaryApart |= host.Copy is { IsPrimary: true } && host.LastRegularView?.Members.Count < run.Hosts.Count;
             if (Now - _apartAt < RecordTime) continue;

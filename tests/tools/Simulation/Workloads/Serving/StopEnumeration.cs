@@ -13,6 +13,8 @@ internal static class StopEnumeration
         ("quorum majority", 3, [""]),
     ];
 
+    private static readonly string[] Variants = ["", "slow-stops yes", "uneven-disks yes"];
+
     /// <remarks>The service and the primary begin on node 1, so the orders put them at every position.</remarks>
     public static IEnumerable<Plan> ListPlans(ulong firstSeed) =>
         (from cluster in Clusters
@@ -22,7 +24,7 @@ internal static class StopEnumeration
          from fates in ListFates(cluster.Nodes)
          from witness in cluster.Witness
          select $"workloads serving\n{cluster.Settings}\n{load}\nproof {proof}\n- step do={stop} fates={fates} {witness}\n- stayed-down")
-        .Select((text, index) => Plan.Parse($"seed {firstSeed + (ulong)index}\n{(index % 3 == 0 ? "slow-stops yes" : "")}\n{text}"));
+        .Select((text, index) => Plan.Parse($"seed {firstSeed + (ulong)index}\n{Variants[index % Variants.Length]}\n{text}"));
 
     private static IEnumerable<string> ListStops(int nodes) =>
     [
