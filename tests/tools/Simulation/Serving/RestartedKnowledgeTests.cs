@@ -53,23 +53,25 @@ public sealed class RestartedKnowledgeTests
         var cluster = Start(
             QuorumSetup.Majority, static options =>
                 options with { Fencing = CreateFencingOptions(3) with { PowerSupplyCounts = [0, 0, 0] } });
-        cluster.Reload(static file => file.Where(static spec => spec.Name == "database"));
+        var (owner, others) = (cluster.Hosts[0], cluster.Hosts.Skip(1).ToList());
+        cluster.Reload(file => file.Where(static spec => spec.Name == "database").Select(spec => spec with { Prefer = [owner.Id] }));
         cluster.Submit("database", ResourceAction.Stop);
         cluster.Settle("the stop", stopped: ["database", "backup", "mail"]);
-        foreach (var host in cluster.Hosts) host.DiskLatency = 2 * Second;
         cluster.World.IsFaultFree = false;
 
-        // The grant reaches the disks one write before the new timeout does.
+        // The other disks have the grant already when the timeout changes, and are slow to store that.
+        owner.DiskLatency = Second;
         cluster.Submit("database", ResourceAction.Start);
-        cluster.Wait(Second / 10);
-        foreach (var host in cluster.Hosts) host.ReplaceWatchdog(40 * Second);
-        cluster.Await("the start", () => cluster.Hosts.Any(static host => host.ServesResource("database")) ? null : "it does not run");
-        var owner = cluster.GetOwner("database");
+        cluster.Wait(Second / 2);
+        others.ForEach(static host => host.DiskLatency = 10 * Second);
+        owner.ReplaceWatchdog(40 * Second);
+        cluster.Await("the start", () => owner.ServesResource("database") ? null : "it does not run");
         owner.FreezeKeeper(1000 * Second);
         Isolate(cluster, owner);
-        foreach (var host in cluster.Hosts.Where(host => host != owner))
+        foreach (var host in others)
         {
             host.LosePower();
+            host.DiskLatency = Second / 100;
             host.Start(hasDisk: true);
         }
 
