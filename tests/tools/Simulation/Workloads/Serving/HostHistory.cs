@@ -37,7 +37,7 @@ internal sealed class HostHistory
     /// <summary>Why a primary has run without waiting for this copy; null once it has waited for some time again.</summary>
     public Verdict? OutOfStep { get; set; }
 
-    /// <summary>Since the last meeting, this host has acknowledged writes alone for some time.</summary>
+    /// <summary>Since the last meeting, and before any restart of the witness, this host has acknowledged writes alone.</summary>
     public bool HasBeenSolePrimary { get; set; }
 
     /// <summary>The last time at which a primary did not wait for this copy.</summary>

@@ -126,7 +126,7 @@ internal sealed class ObservedHosts(SimulationRun run, ReplicatedDatabase? datab
             var isLeftOut = host != primary && (!members.Contains(host) || history.IsStandby);
             if (isLeftOut || (host != primary && (isNew || !open.WaitsFor(host.Id)))) history.UnawaitedAt = Now;
             history.HasBeenSolePrimary = host == primary && members.Count == 1
-                && (history.HasBeenSolePrimary || Now - _noSolePrimaryAt >= RecordTime);
+                && (history.HasBeenSolePrimary || (Now - _noSolePrimaryAt >= RecordTime && !history.WitnessHasRestarted));
             history.OutOfStep = isLeftOut ? Verdict.MayLackWrites
                 : host == primary || (Now - history.UnawaitedAt >= RecordTime && open.WaitsFor(host.Id)) ? null
                 : history.OutOfStep ?? (isNew ? Verdict.JustPromoted : null);
