@@ -46,7 +46,7 @@ internal static class BlockedResourceProblems
         // Nothing is fenced for a resource that no member may run.
         if (root.LostWith is { } lost)
             return (root.Wanted is null ? FindStandbyAdvice(facts, root, problem) : null) ?? AdviseOnLostNode(facts, name, lost, problem);
-        var own = root.State == ResourceState.Failed ? ResourceProblems.CreateFailedProblem(facts, root)
+        var own = root.State == ResourceState.Failed ? FailureProblems.CreateFailedProblem(facts, root)
             : root.Code == ReasonCodes.Unmanaged ? ResourceProblems.DetectUnmanagedInstance(facts, root)
             : null;
         if (own is not null) return With(problem, own.NextStep, own.SuggestedCommand) with { NodeToRunCommandOn = own.NodeToRunCommandOn };

@@ -1,10 +1,6 @@
-using Membership.KeeperContract;
-using Membership.Links;
-using Membership.ResourceTypes;
 using Membership.V1;
 using ClaimConflict = Membership.Failover.ClaimConflict;
 using ReasonCodes = Membership.Failover.ReasonCodes;
-using ResourceFailure = Membership.Failover.ResourceFailure;
 using ResourceState = Membership.Failover.ResourceState;
 using ResourceStatus = Membership.Failover.ResourceStatus;
 
@@ -18,9 +14,6 @@ internal static class ResourceProblems
 {
     /// <summary>The duration after which a start or stop is as critical as an outage. Most take seconds.</summary>
     private static readonly TimeSpan TransitionCriticalAfter = TimeSpan.FromMinutes(1);
-
-    /// <summary>The number of failures from which a resource counts as restarting again and again.</summary>
-    private const int RepeatedFailuresMin = 3;
 
     /// <summary>Returns the problems of all resources.</summary>
     public static IEnumerable<Problem> Detect(ProblemFacts facts) =>
@@ -58,7 +51,7 @@ internal static class ResourceProblems
             { SuggestedCommand = $"mbr resource start {name}" };
         else if ((DetectHeldProblem(facts, resource) ?? DetectStateProblem(facts, resource)) is { } down)
             yield return down.Kind == ProblemKind.ResourceDown ? down with { RootCause = resource.RootCause ?? name } : down;
-        if (resource.Failures.Count > 0 && resource.State != ResourceState.Failed) yield return CreatePastFailuresProblem(facts, resource);
+        if (FailureProblems.Detect(facts, resource) is { } failures) yield return failures;
         if (DetectUnmanagedInstance(facts, resource) is { } unmanaged) yield return unmanaged;
         if (BlockedResourceProblems.DetectBlockedFailover(facts, resource) is { } noFailover) yield return noFailover;
         if (BlockedResourceProblems.DetectPin(facts, resource) is { } pin) yield return pin;
@@ -106,7 +99,7 @@ internal static class ResourceProblems
                     ProblemKind.ResourceMoving, name, ProblemLevel.Warning, $"{name} is being {step} on {owner}: {reason}.",
                     $"Wait. If this persists, read the keeper's log on that node.{AnnounceFencing(facts, resource)}")
                 { CriticalAfter = TransitionCriticalAfter };
-            case ResourceState.Failed: return CreateFailedProblem(facts, resource);
+            case ResourceState.Failed: return FailureProblems.CreateFailedProblem(facts, resource);
             case ResourceState.Blocked:
                 return BlockedResourceProblems.Advise(
                     facts, resource, new(ProblemKind.ResourceDown, name, $"{name} is blocked: {reason}.", ""));
@@ -133,46 +126,6 @@ internal static class ResourceProblems
             ? $" If the stop fails or times out, {facts.NameOf(node)} may be fenced. A hold on {spec.ConfiguredName} prevents that."
             : "";
 
-    public static Problem CreateFailedProblem(ProblemFacts facts, ResourceStatus resource)
-    {
-        var name = resource.Spec.Name;
-        return WithRetryCommand(
-            facts, resource,
-            new Problem(
-                ProblemKind.ResourceDown, name, $"{name} is not running on any node. It {DescribeFailures(facts, resource)}.",
-                $"{GetFailureAdvice(facts, resource)} Then clear the failures to retry immediately."));
-    }
-
-    /// <summary>
-    /// Reports a resource's earlier failures. A resource no longer starts on a node where it has exceeded its restart limit. A failed
-    /// health check is a warning even below that limit: a service that hangs leaves no other trace that monitoring could see.
-    /// </summary>
-    private static Problem CreatePastFailuresProblem(ProblemFacts facts, ResourceStatus resource)
-    {
-        var name = resource.Spec.Name;
-        var isOverRestartLimit = resource.Failures.Any(failure => failure.Value.Count > resource.Spec.Restarts);
-        var hasFailedCheck = resource.Failures.Any(static failure => failure.Value.Kind
-            is RunFailureKind.CheckFailed or RunFailureKind.CheckUnanswered or RunFailureKind.CannotCheck or RunFailureKind.StartTimedOut);
-        var count = resource.Failures.Sum(static failure => failure.Value.Count);
-        var consequence = (count >= RepeatedFailuresMin ? $" It has failed {count} times." : "")
-            + (isOverRestartLimit ? " It will not start again on a node where it has exceeded its restart limit." : "");
-        return WithRetryCommand(facts, resource, new Problem(
-            ProblemKind.ResourceFailures, name,
-            isOverRestartLimit || hasFailedCheck || count >= RepeatedFailuresMin ? ProblemLevel.Warning : ProblemLevel.Note,
-            $"{name} {DescribeFailures(facts, resource)}.{consequence}", $"{GetFailureAdvice(facts, resource)} Then clear the failures."));
-    }
-
-    /// <summary>
-    /// Formats a clause such as "failed on n1 and n2. Last error on n2: ...". The node with the most failures comes last.
-    /// </summary>
-    private static string DescribeFailures(ProblemFacts facts, ResourceStatus resource)
-    {
-        var failures = SortFailures(resource);
-        if (failures.Count == 0) return $"failed: {facts.Formatter.Format(resource.Reason)}";
-        var last = facts.Formatter.Format(failures[^1].Value.Reason).TrimEnd('.');
-        return $"failed on {NameListFormatter.Join([.. failures.Select(failure => facts.NameOf(failure.Key))])}{(failures.Count > 1 ? $". Last error on {facts.NameOf(failures[^1].Key)}" : "")}: {last}";
-    }
-
     /// <summary>Reports a copy that the cluster did not start. An operator may start the only copy of a held resource by hand.</summary>
     public static Problem? DetectUnmanagedInstance(ProblemFacts facts, ResourceStatus resource)
     {
@@ -186,7 +139,7 @@ internal static class ResourceProblems
             $"{name} is {(runsElsewhereToo ? "also " : "")}running on {nodes}, where the cluster did not start it.",
             $"Stop it on {nodes} and disable its automatic start there.")
         {
-            SuggestedCommand = FindSystemdUnit(resource) is { } unit ? $"systemctl disable --now {unit}"
+            SuggestedCommand = FailureProblems.FindSystemdUnit(resource) is { } unit ? $"systemctl disable --now {unit}"
                 : resource.Spec.Replication is null ? $"mbr resource stop {name} --unmanaged-on {facts.NameOf(unwanted[0])}"
                 : "",
             NodeToRunCommandOn = facts.NameOf(unwanted[0]),
@@ -202,39 +155,4 @@ internal static class ResourceProblems
             + $"They cannot reach each other, and split: serve-both allows both to run it.",
             "Repair the network between them. When they reconnect, only one keeps the service.");
     }
-
-    /// <summary>
-    /// Returns the advice for a failed resource. For a systemd unit it points to the journal, which holds the program's output.
-    /// </summary>
-    private static string GetFailureAdvice(ProblemFacts facts, ResourceStatus resource) =>
-        resource.Failures.Count > 0 && FindSystemdUnit(resource) is { } unit
-            ? $"Find the cause in the journal on {FindNodeWithMostFailures(facts, resource)}: journalctl -n 20 -u {unit}."
-            : "Fix the reported error.";
-
-    /// <summary>
-    /// Adds the command that retries a failed resource. A masked systemd unit must first be unmasked on the node where it failed.
-    /// </summary>
-    private static Problem WithRetryCommand(ProblemFacts facts, ResourceStatus resource, Problem problem)
-    {
-        var isMasked = resource.Failures.Count > 0
-            && resource.NotReady.Contains(new(SortFailures(resource)[^1].Key, NotReadyCause.UnitMasked));
-        return isMasked && FindSystemdUnit(resource) is { } unit
-            ? problem with
-            {
-                NextStep = "Unmask the systemd unit, then clear the failures.",
-                SuggestedCommand = $"systemctl unmask {unit} && mbr resource clear {resource.Spec.Name}",
-                NodeToRunCommandOn = FindNodeWithMostFailures(facts, resource),
-            }
-            : problem with { SuggestedCommand = $"mbr resource clear {resource.Spec.Name}" };
-    }
-
-    private static string FindNodeWithMostFailures(ProblemFacts facts, ResourceStatus resource) =>
-        facts.NameOf(SortFailures(resource)[^1].Key);
-
-    /// <summary>The quoted error and the advice both concern the last node of this order.</summary>
-    private static List<KeyValuePair<NodeId, ResourceFailure>> SortFailures(ResourceStatus resource) =>
-        [.. resource.Failures.OrderBy(static failure => failure.Value.Count)];
-
-    /// <summary>Returns the systemd unit of a resource, or null if the resource is not of type systemd.</summary>
-    private static string? FindSystemdUnit(ResourceStatus resource) => resource.Spec.FindSettings<SystemdSettings>()?.Unit;
 }
