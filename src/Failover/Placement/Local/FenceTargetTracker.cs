@@ -40,7 +40,7 @@ internal sealed class FenceTargetTracker(FenceTarget target, Instant firstCheck)
     public ulong AbsenceId { get; private set; }
 
     /// <summary>When this node may power the target off for that need.</summary>
-    public FencingTurn Turn { get; set; } = FencingTurn.None;
+    public FencingTurn Turn { get; private set; } = FencingTurn.None;
 
     /// <summary>The devices have reported "on" since the need arose, so a power-off needs no further query.</summary>
     public bool IsOn { get; private set; }
@@ -106,6 +106,13 @@ internal sealed class FenceTargetTracker(FenceTarget target, Instant firstCheck)
     public void Begin(FencingNeed need, ulong absence, Instant at, FencingTurn turn) =>
         (Need, AbsenceId, Next, Turn, IsOn, _attempts) = (need, absence, at, turn, false, 0);
 
+    /// <summary>Replaces the turn. The next step is due when it begins, even if the pause between queries has grown longer.</summary>
+    public void ChangeTurn(FencingTurn turn, Instant now)
+    {
+        Turn = turn;
+        WakeForTurn(now);
+    }
+
     public void OnOrderSent(KeeperCommand.FenceOrder order, ulong absenceId, Instant now) =>
         (Order, OrderAbsenceId, Next) = (order, absenceId, now + order.Within + ResponseMargin);
 
@@ -133,6 +140,11 @@ internal sealed class FenceTargetTracker(FenceTarget target, Instant firstCheck)
         var pause = FirstPause * Math.Pow(2, _attempts);
         _attempts = Math.Min(_attempts + 1, AttemptsMax);
         Next = now + (pause < PauseMax ? pause : PauseMax);
+        WakeForTurn(now);
+    }
+
+    private void WakeForTurn(Instant now)
+    {
         if (Turn.Next(now) is var turn && turn > now && turn < Next) Next = turn;
     }
 

@@ -183,7 +183,7 @@ internal sealed class FencingCoordinator(LocalContext context, KeeperTracker kee
     {
         var turn = _permissions.GetTurn(now, tracker.Target, Plan);
         var givesWay = context.Rank == NodeRank.Unable && turn.Every > TimeSpan.Zero;
-        if (givesWay || (now < tracker.Turn.From && turn.From < tracker.Turn.From)) tracker.Turn = turn;
+        if (givesWay || (now < tracker.Turn.From && turn.From < tracker.Turn.From)) tracker.ChangeTurn(turn, now);
     }
 
     private void BeginNeed(Instant now, FenceTargetTracker tracker, FencingNeed need, ulong absenceId)
