@@ -23,6 +23,7 @@ public sealed partial class QuorumNode
     private bool _waitsForAll;
     private Instant _waitForAllEndsAt = Instant.Never;
     private bool _hasWaitForAllTimedOut;
+    private Instant _decidedAt;
     private View? _view;
     private bool _isInTransitionalView;
     private bool _isSynchronizing;
@@ -85,6 +86,7 @@ public sealed partial class QuorumNode
         }
 
         if (_view is null && _waitForAllTimeout > TimeSpan.Zero) _waitForAllEndsAt = now + _waitForAllTimeout;
+        _decidedAt = now;
         var isAlreadySynchronized = _view is not null && !_isSynchronizing && view.Joined.Count == 0;
         var wasQuorate = State.IsQuorate;
         ResetLease(view, wasQuorate);
@@ -188,7 +190,15 @@ public sealed partial class QuorumNode
         var decision = QuorumRule.Decide(
             new QuorumInput(ActiveOptions, Record, present, false) { NodesInConfigurationFiles = NodesInConfigFiles });
         if (wasQuorate && !decision.IsQuorate) PublishState(CreateState(view, decision, true), effects);
-        else State = State with { IsSynchronizing = true, OutdatedMembers = [], RefusedMembers = [], NodesBlockingUpgrade = [] };
+        else
+            State = State with
+            {
+                IsSynchronizing = true,
+                DecidedAt = _decidedAt,
+                OutdatedMembers = [],
+                RefusedMembers = [],
+                NodesBlockingUpgrade = [],
+            };
     }
 
     private void SendReport(bool wasQuorate, IQuorumEffects effects)
@@ -244,6 +254,7 @@ public sealed partial class QuorumNode
 
     private void DecideQuorum(Instant now, IQuorumEffects effects)
     {
+        _decidedAt = now;
         var decision = EvaluateQuorum(Record);
         if (decision.IsQuorate)
         {
@@ -360,6 +371,8 @@ public sealed partial class QuorumNode
         MinimumEra = _minimumEra,
         LongestLeases = LongestLeases,
         LastPromiseOutsideView = LastPromiseOutsideView,
+        DecidedAt = _decidedAt,
+        WaitForAllEndsAt = _hasWaitForAllTimedOut ? _decidedAt : _waitForAllEndsAt,
         ProtocolVersion = ActiveProtocolVersion,
         IsProtocolUpgradePending = !_startedProtocolUpgrade && Record.HighestProtocolVersion > ActiveProtocolVersion,
         OutdatedMembers = isSynchronizing ? [] : [.. _presentNodes.Where(static node => node.IsOutdated).Select(static node => node.Node)],

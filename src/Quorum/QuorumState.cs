@@ -82,6 +82,12 @@ public sealed record QuorumState(
     /// </summary>
     public Instant LastPromiseOutsideView { get; init; }
 
+    /// <summary>When this node installed the view or last decided about its quorum, by its own clock.</summary>
+    public Instant DecidedAt { get; init; }
+
+    /// <summary>When this node stops waiting for all nodes, by its own clock; never, unless that wait has a timeout.</summary>
+    public Instant WaitForAllEndsAt { get; init; } = Instant.Never;
+
     /// <summary>
     /// The nodes that can each be quorate alone, under the committed configuration or another one that may be in use elsewhere.
     /// </summary>

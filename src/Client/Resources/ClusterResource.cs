@@ -18,6 +18,9 @@ public sealed record ClusterResource(string Name, string Type, ResourcePhase Pha
     /// <summary>Whether the resource stays failed or blocked until an operator acts or a lost node returns.</summary>
     public bool NeedsOperator { get; init; }
 
+    /// <summary>Whether the resource serves, or else the deadline or the remedies. Null if the daemon does not report that.</summary>
+    public ClusterOutlook? Outlook { get; init; }
+
     internal static IReadOnlyList<ClusterResource> FromProto(ResourceTable table) => [.. table.Resources.Select(FromProto)];
 
     private static ClusterResource FromProto(ResourceStatus status)
@@ -28,6 +31,7 @@ public sealed record ClusterResource(string Name, string Type, ResourcePhase Pha
             Reason = status.Reason,
             IsOnHold = status.Held,
             NeedsOperator = status.NeedsOperator,
+            Outlook = ClusterOutlook.FromProto(status.Outlook),
         };
     }
 }

@@ -1,5 +1,6 @@
 using Membership.Failover.EarlierFormats;
 using Membership.Failover.Local;
+using Membership.Failover.Outlooks;
 using Membership.Failover.Table;
 using Membership.Links;
 using Membership.Quorum;
@@ -29,6 +30,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
     private readonly StateDiskHealth _disk;
     private readonly CommandAcknowledgements _commands;
     private readonly RideThrough _rideThrough;
+    private readonly WaitClock _waitClock;
     private readonly Reminders _reminders = new();
     private readonly RetrySchedule _retries = new();
     private readonly List<AppliedOperation> _applied = [];   // since the last state was published
@@ -62,6 +64,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
         _disk = new StateDiskHealth(_context);
         _commands = new CommandAcknowledgements(_context);
         _rideThrough = new RideThrough(_context, _keeper);
+        _waitClock = new WaitClock(new LocalTimers(_context, _rideThrough, _fencing));
         _lastOfferedDigest = _digest = ResourceSpecCodec.Digest(resources);
         AddConfiguration(_digest, resources);
     }
@@ -545,7 +548,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
         _reminders.Set(now, _context.IsLive ? _shutdown.GetTimers().Concat(_fencing.GetTimers()).Concat(GetTimers(instances)) : []);
         if (_context.IsLive) _retries.Observe(now, instances);
         _nextRetry = _context.IsFirstMember ? _retries.Next : Instant.Never;
-        State = Table.Describe(_context.IsLive) with
+        State = Table.Describe(_context.IsLive, _waitClock.At(now)) with
         {
             Position = _context.Position,
             Self = _context.Self,
@@ -553,7 +556,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
             Applied = [.. _applied],
             SuspendedResources = _rideThrough.SuspendedResources,
             LeaseEnd = _rideThrough.LeaseEnd,
-            GraceEnds = _rideThrough.GraceEnds.ToDictionary(),
+            ViewEndedAt = State.IsPrimary ? now : State.ViewEndedAt,
             Rank = _context.Rank,
             IsDeparting = _context.IsDeparting,
             Inheritance = _shutdown.Inheritance,

@@ -29,7 +29,7 @@ public enum ResourceState
     Backup,
 }
 
-/// <summary>The status of a resource, which is the same on all members of the view.</summary>
+/// <summary>The status of a resource. Apart from a deadline, it is the same on all members of the view.</summary>
 /// <param name="Spec">The resource in the active configuration.</param>
 /// <param name="State">The current state.</param>
 /// <param name="Owner">The member that holds the resource; null if none does.</param>
@@ -42,7 +42,7 @@ public enum ResourceState
 /// <param name="Failures">The recorded failures, by node.</param>
 /// <param name="Obstacles">The members on which the resource cannot run, with the reasons.</param>
 /// <param name="LostWith">The node that may still be running the resource and that it is waiting for.</param>
-/// <param name="NeedsOperator">The resource stays failed or blocked until an operator acts or a node returns.</param>
+/// <param name="Outlook">What happens next. Its deadline is by the clock of this node.</param>
 public sealed record ResourceStatus(
     ResourceSpec Spec,
     ResourceState State,
@@ -56,8 +56,16 @@ public sealed record ResourceStatus(
     IReadOnlyList<KeyValuePair<NodeId, ResourceFailure>> Failures,
     IReadOnlyList<Obstacle> Obstacles,
     NodeId? LostWith,
-    bool NeedsOperator)
+    Outlook Outlook)
 {
+    /// <summary>The resource does not run, or a change of it does not go ahead, until an operator acts or a node returns.</summary>
+    public bool NeedsOperator =>
+        State == ResourceState.Running ? Outlook is Outlook.Serving { Remedies.Count: > 0 } : Outlook is Outlook.Needs;
+
+    /// <summary>The resource should serve and does not. That includes one on hold, unless an operator has also stopped it.</summary>
+    public bool IsOut => Outlook is Outlook.Until or Outlook.Needs
+        || this is { IsHeld: true, IsStopped: false, IsRemoved: false, State: ResourceState.Stopped or ResourceState.Unknown };
+
     /// <summary>The members on which the resource is running although the cluster did not start it there.</summary>
     public IReadOnlyList<NodeId> UnmanagedOn { get; init; } = [];
 
@@ -78,6 +86,9 @@ public sealed record ResourceStatus(
 
     /// <summary>The resource's network interface has no carrier on the owner.</summary>
     public bool LacksCarrier { get; init; }
+
+    /// <summary>The balancer runs, but has too few servers for new connections.</summary>
+    public bool LacksServers { get; init; }
 
     /// <summary>The keeper's directory on the owner is full or read-only.</summary>
     public bool IsKeeperStateUnwritable { get; init; }
@@ -105,9 +116,6 @@ public sealed record ResourceStatus(
 
     /// <summary>The resource was removed during a hold, and is left running without the cluster.</summary>
     public bool IsForgotten { get; init; }
-
-    /// <summary>The resource has failed to stop, and its node is about to be fenced for that.</summary>
-    public bool CausesFencing { get; init; }
 
     /// <summary>The claims that are derived from the settings, and those that a keeper has resolved.</summary>
     public IReadOnlyList<ResourceClaim> Claims { get; init; } = [];
@@ -180,8 +188,8 @@ public sealed record FailoverState(
     /// <summary>The end of this node's latest lease, from which the grace of <see cref="SuspendedResources"/> counts.</summary>
     public Instant LeaseEnd { get; init; }
 
-    /// <summary>When the grace ends for each node with awaited grants, by this node's clock.</summary>
-    public IReadOnlyDictionary<NodeId, Instant> GraceEnds { get; init; } = ReadOnlyDictionary<NodeId, Instant>.Empty;
+    /// <summary>Outside a primary view, when the last one ended, by this node's clock.</summary>
+    public Instant ViewEndedAt { get; init; }
 
     /// <summary>When this node may first fence each absent node that must be fenced: after the grace, and in its turn.</summary>
     public IReadOnlyDictionary<NodeId, Instant> FencingTurns { get; init; } = ReadOnlyDictionary<NodeId, Instant>.Empty;

@@ -92,6 +92,11 @@ public sealed record ResourceSpec(string Name, string Type, string Settings)
     /// </summary>
     public bool PinsDefaultStopTimeout { get; init; }
 
+    /// <summary>The configured time for a start, or the default. Most resources have none, and their settings are not parsed.</summary>
+    internal TimeSpan StartTimeout => TimeSpan.FromMilliseconds(
+        (Settings.Contains("start_timeout_ms", StringComparison.Ordinal) ? SettingsJson.TryRead<ResourceCommonSettings>(Settings) : null)
+            ?.StartTimeoutMs ?? ResourceDefaults.StartTimeoutMs);
+
     /// <summary>The value of <c>stop_timeout</c>, or null if the file omits that key.</summary>
     public TimeSpan? ConfiguredStopTimeout => PinsDefaultStopTimeout || StopTimeout != StopTimeoutDefault ? StopTimeout : null;
 

@@ -41,6 +41,10 @@ public sealed record ServerIntent(string Server, ServerMode Mode = ServerMode.En
 /// <param name="Failure">Why the server fails its health check. Empty if it passes, and null if it has not been checked yet.</param>
 public sealed record ServerObservation(ServerIntent Applied, string? Failure, uint Connections)
 {
+    /// <summary>Returns true if the server gets new connections, provided that enough others do.</summary>
+    public bool IsServing(int configuredWeight) =>
+        this is { Failure: null or "", Applied.Mode: ServerMode.Enabled } && (Applied.Weight ?? configuredWeight) > 0;
+
     internal static void WriteAll(StateWriter writer, IReadOnlyList<ServerObservation> observations)
     {
         writer.WriteUInt16((ushort)observations.Count);

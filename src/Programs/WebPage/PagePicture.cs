@@ -35,11 +35,21 @@ internal sealed record PageQuorum(bool Quorate, ulong Votes, ulong Needed, ulong
 
 internal sealed record PageWitness(string Address, ulong Votes, bool Connected, bool Granted, string Reason);
 
-internal sealed record PageProblem(string Id, string Level, string Text, string Next, string Command, string On)
+internal sealed record PageProblem(
+    string Id, string Level, string Text, string Next, string Command, string On, IEnumerable<PageRemedy> Remedies)
 {
-    public static PageProblem From(Problem problem) =>
-        new(problem.Id, problem.Level.ToString().ToLowerInvariant(), problem.Text, problem.Next, problem.Command, problem.On);
+    public static PageProblem From(Problem problem)
+    {
+        var level = problem.Level.ToString().ToLowerInvariant();
+        return problem.Outlook is { } outlook
+            ? new(
+                problem.Id, level, problem.Text, outlook.Text.Length > 0 ? $"{outlook.Text}." : "", "", "",
+                outlook.Remedies.Select(static remedy => new PageRemedy(remedy.Text, remedy.Command, remedy.On)))
+            : new(problem.Id, level, problem.Text, problem.Next, problem.Command, problem.On, []);
+    }
 }
+
+internal sealed record PageRemedy(string Text, string Command, string On);
 
 internal sealed record PagePartition(uint Via, IEnumerable<uint> Members, bool Quorate, ulong Votes, ulong Needed)
 {

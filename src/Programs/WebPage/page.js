@@ -211,8 +211,9 @@ function drawBalancers() {
 }
 
 function drawProblem(problem) {
-  return h('li', { class: problem.level }, h('b', {}, rich(problem.text)), rich(problem.next),
-    problem.command && h('div', {}, command(problem.on ? `${problem.command}     # on ${problem.on}` : problem.command)));
+  const commandOf = step => step.command && h('div', {}, command(step.on ? `${step.command}     # on ${step.on}` : step.command));
+  return h('li', { class: problem.level }, h('b', {}, rich(problem.text)), rich(problem.next), commandOf(problem),
+    problem.remedies.map((remedy, index) => h('div', {}, rich(`${index || problem.next ? 'Or: ' : ''}${remedy.text}.`), commandOf(remedy))));
 }
 
 function command(text) {

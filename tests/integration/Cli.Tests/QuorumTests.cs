@@ -90,6 +90,15 @@ public sealed class QuorumTests
         quorum.Flags.Add("waiting-for-all");
         quorum.Synchronizing = true;
         quorum.Witness = new WitnessState { Address = "192.0.2.9:5403", Algorithm = "ffsplit", Votes = 1, Reason = "connection refused" };
+        quorum.Outlook = new Outlook
+        {
+            Kind = OutlookKind.Needs,
+            Remedies =
+            {
+                new Remedy { Text = "Bring n2 and n3 back", Command = "systemctl start membershipd", On = "n2" },
+                new Remedy { Text = "Stop waiting, only if they are off", Command = "mbr quorum cancel-wait-for-all" },
+            },
+        };
 
         var run = await Run(CreateDaemon(quorum), "quorum", "status");
 
@@ -100,7 +109,8 @@ public sealed class QuorumTests
              │ still waiting for the quorum reports of this view's members.
              │ active flags: waiting-for-all
              │ witness 192.0.2.9:5403 (ffsplit, 1 vote) not connected: connection refused
-             └ next: mbr status · mbr link matrix · mbr quorum cancel-wait-for-all, but only when the missing nodes are certainly down
+             └ next: Bring n2 and n3 back · on n2: systemctl start membershipd
+                 or: Stop waiting, only if they are off · mbr quorum cancel-wait-for-all
 
             """, run.Output, StringComparison.Ordinal);
     }

@@ -56,6 +56,10 @@ public sealed class VirtualWitness
         if (!canReach) DropSession(_clients[position]);
     }
 
+    /// <summary>Returns the time within which a host expects the votes, or null if it is not connected.</summary>
+    public TimeSpan? GetTimeToVote(int position) =>
+        _clients[position].Lease is { IsConnected: true } lease ? lease.GetTimeToVote(Now) : null;
+
     public void RestoreAllConnectivity()
     {
         foreach (var client in _clients) client.CanReachWitness = true;

@@ -33,10 +33,7 @@ public sealed class DaemonRestartTests
 
     [Theory]
     [InlineData("", "db@1 running")]
-    [InlineData(
-        " exclusive",
-        "db blocked: it was on node 2, which is absent and may still run it; it starts when that node is back, "
-        + "or when an operator confirms that it is down")]
+    [InlineData(" exclusive", "db blocked: it was on node 2, which is absent and may still run it")]
     public void Cluster_waits_for_a_restarting_daemon_until_its_grace_period_ends(string options, string expected)
     {
         var cluster = CreateWithDbOnNode2(options);

@@ -5,9 +5,7 @@ namespace Membership.Failover.Tests;
 /// <summary>Tests what happens to the exclusive and non-exclusive resources of a lost node.</summary>
 public sealed class ExclusiveResourceTests
 {
-    private const string OwnerLostReason =
-        "it was on node 3, which is absent and may still run it; it starts when that node is back, "
-        + "or when an operator confirms that it is down";
+    private const string OwnerLostReason = "it was on node 3, which is absent and may still run it";
 
     [Fact]
     public void Non_exclusive_resource_fails_over_after_lease_expiry_while_an_exclusive_one_waits()

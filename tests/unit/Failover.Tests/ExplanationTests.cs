@@ -5,6 +5,7 @@ using Membership.Failover.Planner;
 using Membership.Failover.Table;
 using Membership.KeeperContract;
 using Membership.Links;
+using Membership.Quorum;
 
 namespace Membership.Failover.Tests;
 
@@ -48,13 +49,13 @@ public sealed class ExplanationTests
     }
 
     [Theory]
-    [InlineData(nameof(DoubtCause.LostGrant), 3, ReasonCodes.LostGrant, true, "an operator confirms that it is down")]
-    [InlineData(nameof(DoubtCause.Unmanaged), 3, ReasonCodes.Unmanaged, true, "an operator confirms that it is down")]
-    [InlineData(nameof(DoubtCause.MayHaveActed), 3, ReasonCodes.MayHaveActed, true, "an operator confirms that it is down")]
-    [InlineData(nameof(DoubtCause.NotProbed), 3, ReasonCodes.NotProbed, true, "mbr resource start db --without")]
-    [InlineData(nameof(DoubtCause.NotProbed), 2, ReasonCodes.NotProbed, false, "mbr resource start db --without")]
+    [InlineData(nameof(DoubtCause.LostGrant), 3, ReasonCodes.LostGrant, true, RemedyKind.ConfirmDown)]
+    [InlineData(nameof(DoubtCause.Unmanaged), 3, ReasonCodes.Unmanaged, true, RemedyKind.ConfirmDown)]
+    [InlineData(nameof(DoubtCause.MayHaveActed), 3, ReasonCodes.MayHaveActed, true, RemedyKind.ConfirmDown)]
+    [InlineData(nameof(DoubtCause.NotProbed), 3, ReasonCodes.NotProbed, true, RemedyKind.SkipProbe)]
+    [InlineData(nameof(DoubtCause.NotProbed), 2, ReasonCodes.NotProbed, false, RemedyKind.SkipProbe)]
     public void Blocked_resource_names_the_node_in_doubt_and_a_way_out(
-        string cause, ushort node, string code, bool needsOperator, string wayOut)
+        string cause, ushort node, string code, bool needsOperator, RemedyKind wayOut)
     {
         AddDoubt(Enum.Parse<DoubtCause>(cause), node);
 
@@ -62,7 +63,7 @@ public sealed class ExplanationTests
 
         Assert.Equal((ResourceState.Blocked, code, needsOperator), (status.State, status.Code, status.NeedsOperator));
         Assert.Contains($"node {node}", status.Reason.ToString(), StringComparison.Ordinal);
-        Assert.Contains(wayOut, status.Reason.ToString(), StringComparison.Ordinal);
+        Assert.Contains(status.Outlook.Remedies, remedy => (remedy.Kind, remedy.Node?.Value) == (wayOut, node));
     }
 
     [Theory]
@@ -105,6 +106,6 @@ public sealed class ExplanationTests
     {
         Transitions.Plan(_catalog, TestTable.CreateCandidates(2));
         var fencing = new TableState(_catalog, new(new())).CreateFencingPolicy(quorum: null);
-        return new StatusBuilder(_catalog, fencing, quorum: null) { IsLive = true }.Build().Resources[0];
+        return new StatusBuilder(_catalog, fencing, quorum: null, new()) { IsLive = true }.Build().Resources[0];
     }
 }

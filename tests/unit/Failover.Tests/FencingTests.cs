@@ -147,7 +147,7 @@ public sealed class FencingTests
         cluster.RunForSeconds(60);
 
         Assert.Contains("its fence devices do not answer node", cluster.ResourceStatesText, StringComparison.Ordinal);
-        Assert.Contains("an operator confirms that it is down", cluster.ResourceStatesText, StringComparison.Ordinal);
+        Assert.Equal(Quorum.RemedyKind.ConfirmDown, Assert.IsType<Quorum.Outlook.Needs>(cluster.StatusOf("db").Outlook).Remedies[^1].Kind);
         cluster.ConfirmDown(1);
         cluster.RunForSeconds(1);
         Assert.Equal("db@2 running", cluster.ResourceStatesText);

@@ -77,9 +77,7 @@ public sealed class MutualExclusionTests
         cluster.RunForSeconds(5);
         Assert.True(cluster[1].Failover.State.Resources[0].NeedsOperator);
         Assert.Equal(
-            "db blocked: it was on node 2, whose keeper does not answer, so it may still be active there; "
-            + "it starts when that keeper answers, or when that node is powered off and an operator confirms that it is down",
-            cluster.ResourceStatesText);
+            "db blocked: it was on node 2, whose keeper does not answer, so it may still be active there", cluster.ResourceStatesText);
 
         cluster.ConfirmDown(2);   // has no effect, because node 2 is a member
         Assert.StartsWith("db blocked", cluster.ResourceStatesText, StringComparison.Ordinal);
@@ -164,8 +162,7 @@ public sealed class MutualExclusionTests
 
         Assert.Equal("db@2 starting; web blocked: it starts after db, which does not run on node 2 yet", cluster.ResourceStatesText);
         Assert.Equal(
-            "it starts when node 1 or node 3 has written its placement to disk; if that disk hangs, repair it or start an absent node",
-            cluster[1].Failover.State.Resources[0].Reason);
+            "it starts when node 1 or node 3 has written its placement to disk", cluster[1].Failover.State.Resources[0].Reason);
         cluster.FormViews([2, 3]);   // the daemon of node 1 is stopped
         cluster[3].HasHungDisk = false;
         cluster[3].Start();
@@ -263,7 +260,7 @@ public sealed class MutualExclusionTests
 
         Assert.True(cluster[1].HasProcess("db"));
         Assert.StartsWith(
-            isConfirmedDown ? "node 1 can act alone and may have it; it starts when" : "it was on node 1, which is absent",
+            isConfirmedDown ? "node 1 can act alone and may have it" : "it was on node 1, which is absent",
             cluster[2].Failover.State.Resources[0].Reason.ToString(), StringComparison.Ordinal);
         Assert.Equal(
             (new NodeId(1), true), (cluster[2].Failover.State.Resources[0].LostWith, cluster[2].Failover.State.Resources[0].NeedsOperator));

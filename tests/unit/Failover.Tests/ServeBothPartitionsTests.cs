@@ -62,10 +62,7 @@ public sealed class ServeBothPartitionsTests
         cluster.RunForSeconds(10);
 
         Assert.True(cluster[1].HoldsResource("db"));
-        Assert.Equal(
-            "db blocked: node 1 can act alone and may have it; it starts when that node is back, "
-            + "or when an operator confirms that it is down",
-            DescribeResources(cluster[2]));
+        Assert.Equal("db blocked: node 1 can act alone and may have it", DescribeResources(cluster[2]));
     }
 
     [Fact]

@@ -229,7 +229,7 @@ public sealed class StopRuleTests
         FailStop(cluster);
 
         Assert.Equal(["2 switches 1 off", "2 switches 1 on"], cluster.FenceDevices.PowerCommands);
-        Assert.Equal((ReasonCodes.StopFailed, false), (cluster.StatusOf("db").Code, cluster.StatusOf("db").CausesFencing));
+        Assert.Equal((ReasonCodes.StopFailed, true), (cluster.StatusOf("db").Code, cluster.StatusOf("db").NeedsOperator));
     }
 
     [Fact]

@@ -1,6 +1,7 @@
 using Membership.Failover.Activity;
 using Membership.Failover.Fencing;
 using Membership.Failover.Lifecycle;
+using Membership.Failover.Outlooks;
 using Membership.Failover.Planner;
 using Membership.Links;
 using Membership.Quorum;
@@ -8,7 +9,7 @@ using Membership.Quorum;
 namespace Membership.Failover.Explanation;
 
 /// <summary>Describes the instances, absences and fencing for users. No decision reads the result.</summary>
-internal sealed class StatusBuilder(InstanceCatalog catalog, FencingPolicy fencing, QuorumState? quorum)
+internal sealed class StatusBuilder(InstanceCatalog catalog, FencingPolicy fencing, QuorumState? quorum, WaitClock clock)
 {
     private WaitSentences Waits => field ??= new(catalog.Activity.Nodes, fencing, Members);
 
@@ -26,13 +27,14 @@ internal sealed class StatusBuilder(InstanceCatalog catalog, FencingPolicy fenci
     /// <summary>Returns the state, without the standby nodes and the members' configurations.</summary>
     public FailoverState Build()
     {
-        var instances = new InstanceStatusBuilder(catalog, quorum, fencing, Waits, LeavingKeepers);
+        var outlooks = new WaitOutlooks(Nodes, fencing, quorum, Waits, clock);
+        var instances = new InstanceStatusBuilder(catalog, quorum, fencing, Waits, outlooks, LeavingKeepers);
         return FailoverState.Unknown with
         {
             IsPrimary = IsLive,
             IsClear = IsLive && Nodes.IsClear,
             Position = catalog.Activity.Position,
-            Resources = WaitChains.Resolve([.. catalog.Entries.Select(instances.Build).Select(AddReadiness)]),
+            Resources = WaitChains.Resolve([.. catalog.Entries.Select(instances.Build).Select(AddReadiness).Select(ServiceFaults.Add)]),
             ConfirmedDown = [.. Nodes.ConfirmedDown],
             WithoutKeeper = [.. Nodes.Members.Keys.Where(node => !Nodes.IsAnswering(node))],
             Fencing = [.. fencing.KnownNodes.Select(DescribeFencing)],

@@ -8,7 +8,7 @@ using Membership.Quorum;
 
 namespace Membership.Failover.Explanation;
 
-/// <summary>Turns what an instance is waiting for into sentences that name the node and the ways out.</summary>
+/// <summary>Turns what an instance is waiting for into sentences that name the node.</summary>
 internal sealed class WaitSentences(NodeEvidence nodes, FencingPolicy fencing, IReadOnlyList<Candidate> members)
 {
     private readonly Dictionary<NodeId, FencingOutlook?> _outlooks = [];
@@ -60,35 +60,32 @@ internal sealed class WaitSentences(NodeEvidence nodes, FencingPolicy fencing, I
                 && !FencingPolicy.NeedsProof(nodes, instance, doubt) => new(
                 ReasonCodes.AwaitsGrace,
                 $"it was on node {node}, which may be back in a moment; {then} when the grace has passed or that node is known to be off"),
-            DoubtCause.LostGrant when !FencingPolicy.NeedsProof(nodes, instance, doubt) => DescribeLeaseWait(instance, then),
+            DoubtCause.LostGrant when !FencingPolicy.NeedsProof(nodes, instance, doubt) => DescribeLeaseWait(instance),
             DoubtCause.LostGrant when nodes.IsKeeperStarting(node) =>
                 new(ReasonCodes.LostGrant, $"it was on node {node}, whose keeper is starting; {then} when that keeper answers"),
             DoubtCause.LostGrant when nodes.IsMember(node) => new(
                 ReasonCodes.LostGrant,
-                $"it was on node {node}, whose keeper does not answer, so it may still be active there; {then} when that keeper answers, "
-                + $"or when that node is powered off and an operator confirms that it is down"),
+                $"it was on node {node}, whose keeper does not answer, so it may still be active there"),
             DoubtCause.LostGrant =>
-                new(ReasonCodes.LostGrant, $"it was on node {node}, which is absent and may still run it; {DescribeWaysOut(node, then)}"),
+                new(ReasonCodes.LostGrant, $"it was on node {node}, which is absent and may still run it{DescribeFencing(node)}"),
             DoubtCause.Unmanaged when nodes.IsMember(node) => new(
                 ReasonCodes.Unmanaged,
                 $"an unmanaged copy is active on {ListNodes(instance.GetNodesInDoubt(DoubtCause.Unmanaged))}, and it must not run twice; "
                 + $"{then} when that copy is stopped"),
             DoubtCause.Unmanaged =>
-                new(ReasonCodes.Unmanaged, $"an unmanaged copy was active on node {node}, which is absent; {DescribeWaysOut(node, then)}"),
+                new(ReasonCodes.Unmanaged, $"an unmanaged copy was active on node {node}, which is absent{DescribeFencing(node)}"),
             DoubtCause.MayHaveActed when nodes.IsMember(node) => new(
                 ReasonCodes.MayHaveActed, $"node {node} may have started it while it was absent; {then} when that node's keeper answers"),
             DoubtCause.MayHaveActed when nodes.PossiblyActive.Contains(node) => new(
-                ReasonCodes.MayHaveActed, $"node {node} may have been quorate last and may have it; {DescribeWaysOut(node, then)}"),
+                ReasonCodes.MayHaveActed, $"node {node} may have been quorate last and may have it{DescribeFencing(node)}"),
             DoubtCause.MayHaveActed =>
-                new(ReasonCodes.MayHaveActed, $"node {node} can act alone and may have it; {DescribeWaysOut(node, then)}"),
-            _ => DescribeMissingProbe(instance.Name, node, then),
+                new(ReasonCodes.MayHaveActed, $"node {node} can act alone and may have it{DescribeFencing(node)}"),
+            _ => DescribeMissingProbe(instance.Name, node),
         };
     }
 
-    public static CodedSentence DescribeDiskWait(IReadOnlyList<NodeId> disks) => new(
-        ReasonCodes.AwaitsDisks,
-        $"it starts when {ListNodes(disks, "or")} has written its placement to disk; "
-        + $"if that disk hangs, repair it or start an absent node");
+    public static CodedSentence DescribeDiskWait(IReadOnlyList<NodeId> disks) =>
+        new(ReasonCodes.AwaitsDisks, $"it starts when {ListNodes(disks, "or")} has written its placement to disk");
 
     public static NodeText ListNodes(IReadOnlyList<NodeId> list, string conjunction = "and") =>
         NodeText.Join($" {conjunction} ", list.Select(static NodeText (node) => $"node {node}"));
@@ -108,7 +105,7 @@ internal sealed class WaitSentences(NodeEvidence nodes, FencingPolicy fencing, I
         { Rival: { } rival } => new(
             ReasonCodes.PredecessorActive,
             $"{DescribeReplaced(rival)} may be the same service under another name: {DescribeRemains(rival, instance.Name)}"),
-        { Kind: RefusalKind.LeasesNotExpired } => DescribeLeaseWait(instance, then),
+        { Kind: RefusalKind.LeasesNotExpired } => DescribeLeaseWait(instance),
         _ when nodes.IsAnswering(refusal.Node) => new(ReasonCodes.DaemonRestarting, $"the daemon of node {refusal.Node} is restarting"),
         _ => new(ReasonCodes.KeeperStarting, $"the keeper of node {refusal.Node} has not answered yet"),
     };
@@ -120,28 +117,19 @@ internal sealed class WaitSentences(NodeEvidence nodes, FencingPolicy fencing, I
         ? $"it has not stopped on node {grant.Node} yet"
         : Describe(removed, removed.Doubts[0], $"{successor} starts").Text;
 
-    private CodedSentence DescribeLeaseWait(InstanceActivity instance, string then) =>
+    private CodedSentence DescribeLeaseWait(InstanceActivity instance) =>
         !instance.Traits.ServesBothPartitions && fencing.Unaccounted.ToList() is { Count: > 0 } alone
-            ? new(ReasonCodes.MayHaveActed, $"{ListNodes(alone)} can act alone and may have it; {DescribeWaysOut(alone[0], then)}")
+            ? new(ReasonCodes.MayHaveActed, $"{ListNodes(alone)} can act alone and may have it{DescribeFencing(alone[0])}")
             : new(ReasonCodes.LeasesNotExpired, "waiting for the leases of absent nodes to expire");
 
-    private CodedSentence DescribeMissingProbe(string name, NodeId node, string then)
-    {
-        var skip = $"if it is not active there, use mbr resource start {name} --without NODE";
-        var text = !nodes.IsMember(node) ? $"node {node} is absent and has not been probed for it; {DescribeWaysOut(node, then)}; {skip}"
-            : IsProbeFailing(name, node) ? $"the probe on node {node} cannot tell whether it is active there; repair that probe, or, {skip}"
-            : nodes.IsAnswering(node) ? $"waiting for the probe on node {node}; repair that probe if it hangs, or, {skip}"
-            : (NodeText)($"node {node} has not been probed for it, because its keeper does not answer; "
-                + $"{then} when that keeper answers; {skip}");
-        return new CodedSentence(ReasonCodes.NotProbed, text);
-    }
+    private CodedSentence DescribeMissingProbe(string name, NodeId node) => new(
+        ReasonCodes.NotProbed,
+        !nodes.IsMember(node) ? $"node {node} is absent and has not been probed for it{DescribeFencing(node)}"
+        : IsProbeFailing(name, node) ? $"the probe on node {node} cannot tell whether it is active there"
+        : nodes.IsAnswering(node) ? $"waiting for the probe on node {node}"
+        : (NodeText)$"node {node} has not been probed for it, because its keeper does not answer");
 
-    private NodeText DescribeWaysOut(NodeId node, string then) => GetOutlook(node) switch
-    {
-        { IsEnough: true } outlook => $"{Describe(outlook)}, and {then} when that node is known to be off",
-        { } outlook => $"{then} when that node is back, or when an operator confirms that it is down; {Describe(outlook)}",
-        null => (NodeText)$"{then} when that node is back, or when an operator confirms that it is down",
-    };
+    private NodeText DescribeFencing(NodeId node) => GetOutlook(node) is { } outlook ? $"; {Describe(outlook)}" : NodeText.Empty;
 
     private static NodeText Describe(FencingOutlook outlook) => outlook.Kind switch
     {

@@ -52,7 +52,17 @@ internal sealed class FencingCoordinator(LocalContext context, KeeperTracker kee
         where !context.Table.IsMember(tracker.Target.Node)   // a tracker keeps its need while its order is in flight
         select KeyValuePair.Create(tracker.Target.Node, tracker.Turn.From);
 
+    /// <inheritdoc cref="FencingPermissions.StartupGraceEnd"/>
+    public Instant StartupGraceEnd => _permissions.StartupGraceEnd;
+
     private FencingPolicy Fencing => context.Table.Fencing;
+
+    public FencingTurn GetTurn(NodeId node) => _trackers.GetValueOrDefault(node)?.Turn ?? FencingTurn.None;
+
+    /// <summary>Returns the time within which a member knows whether a node is on, once that is needed.</summary>
+    public TimeSpan GetQueryTime(NodeId node) => _trackers.GetValueOrDefault(node) is { IsOn: true }
+        ? TimeSpan.Zero
+        : MemberStagger + (Plan.Devices.FirstOrDefault(target => target.Node == node)?.OffWithin ?? TimeSpan.Zero);
 
     public void OnResult(Instant now, ulong number, PowerStatus answer, string reason, IFailoverEffects effects)
     {

@@ -3,6 +3,7 @@ using Membership.Failover.Copies;
 using Membership.Failover.Explanation;
 using Membership.Failover.Fencing;
 using Membership.Failover.Lifecycle;
+using Membership.Failover.Outlooks;
 using Membership.Links;
 using Membership.Quorum;
 using Membership.Replication;
@@ -293,7 +294,11 @@ internal sealed class ResourceTable(TableState state, Dictionary<ulong, IReadOnl
     /// <summary>Returns true if the members are enough to make the record durable.</summary>
     public bool CanStoreRecord(InSyncRecord record) => Quorum is { } quorum && RecordDurability.CanStore(Nodes, quorum, record.Voters);
 
-    public FailoverState Describe(bool isLive) => new StatusBuilder(Catalog, state.CreateFencingPolicy(Quorum), Quorum)
+    /// <summary>Describes the table for a forecast, in which every wait has just begun.</summary>
+    public FailoverState Describe(bool isLive) => Describe(isLive, new WaitClock());
+
+    public FailoverState Describe(bool isLive, WaitClock clock) =>
+        new StatusBuilder(Catalog, state.CreateFencingPolicy(Quorum), Quorum, clock)
     {
         IsLive = isLive,
         LeavingKeepers = [.. state.Members.Where(static member => member.Value.IsKeeperLeaving).Select(static member => member.Key)],

@@ -37,8 +37,7 @@ internal sealed class ProblemFormatter(DateTimeOffset now)
     /// Formats the suggested command and the node to run it on, such as <c>on n1: systemctl start membershipd</c>. Returns an empty string
     /// if there is none.
     /// </summary>
-    public static string FormatCommand(Problem problem) =>
-        problem.Command.Length == 0 || problem.On.Length == 0 ? problem.Command : $"on {problem.On}: {problem.Command}";
+    public static string FormatCommand(Problem problem) => OutlookFormatter.FormatCommand(problem.Command, problem.On);
 
     private static void AddProblem(Screen screen, Problem problem, bool showIds)
     {
@@ -58,10 +57,7 @@ internal sealed class ProblemFormatter(DateTimeOffset now)
         var (advice, command) = (problem.Next.TrimEnd('.'), FormatCommand(problem));
         // Keep the status short; mbr problem list shows the advice.
         if (problem.Level == ProblemLevel.Note && command.Length == 0 && !showIds) return;
-        if (advice.Length + command.Length > 0)
-            screen.AddLine(
-                new StyledSpan($"   {symbols.Corner} next: {advice}"),
-                new StyledSpan(advice.Length > 0 && command.Length > 0 ? $" {symbols.Separator} " : ""),
-                new StyledSpan(command, noWrap: true));
+        if (problem.Outlook is { } outlook) OutlookFormatter.AddTo(screen, outlook, "   ");
+        else if (advice.Length + command.Length > 0) OutlookFormatter.AddStep(screen, "   ", isFirst: true, advice, command);
     }
 }

@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 using Membership.V1;
 
@@ -12,11 +13,12 @@ internal sealed record ProblemListJson(IEnumerable<ProblemJson> Problems, string
 /// <summary>A problem of the cluster, and the output of <c>mbr problem hide</c> and <c>show</c>.</summary>
 internal sealed record ProblemJson(
     string Id, long SinceMs, string Level, string About, string Text, string Next, string Command, string On, long HiddenMs,
-    IEnumerable<uint> ToldBy, IEnumerable<string> MergedIds) : IJsonDocument
+    IEnumerable<uint> ToldBy, IEnumerable<string> MergedIds,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] OutlookJson? Outlook) : IJsonDocument
 {
     JsonTypeInfo IJsonDocument.TypeInfo => ProblemsJsonContext.Default.ProblemJson;
 
     public static ProblemJson From(Problem problem) => new(
         problem.Id, problem.SinceMs, KebabCaseEnumNames.Format(problem.Level), problem.About, problem.Text, problem.Next, problem.Command,
-        problem.On, problem.HiddenMs, problem.ToldBy, problem.MergedIds);
+        problem.On, problem.HiddenMs, problem.ToldBy, problem.MergedIds, OutlookJson.From(problem.Outlook));
 }

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Membership.Cli.Problems;
 using Membership.V1;
 
 namespace Membership.Cli.Resources;
@@ -123,6 +124,7 @@ internal sealed class ResourceFormatter(ResourceTable table)
                 $" {bar} {FormatFailureCount(failure)} on {GetNodeName(failure.Node)}, last error: {failure.Reason.TrimEnd('.')}.",
                 TextStyle.Warning));
         screen.AddLine(new StyledSpan($" {bar} hold {FormatNumber(resource.Hold)} (fencing token)", TextStyle.Dim));
+        if (resource.Outlook is { Kind: not OutlookKind.Idle } outlook) OutlookFormatter.AddTo(screen, outlook, " ");
     }
 
     /// <summary>Draws the explanation of a resource's placement for <c>mbr why</c>.</summary>
@@ -132,6 +134,7 @@ internal sealed class ResourceFormatter(ResourceTable table)
         var screen = new Screen(terminal);
         AddHeadline(screen, explanation.Resource);
         screen.AddLine(new StyledSpan($" {symbols.Bar} {explanation.Decision.TrimEnd('.')}."));
+        if (explanation.Resource.Outlook is { Text: { Length: > 0 } step }) screen.AddLine(new StyledSpan($" {symbols.Bar} {step}."));
         AddLastStop(screen, explanation.Resource);
 
         // The list below has one reason for each node, and another obstacle, such as standby, may come first.

@@ -1,4 +1,5 @@
 using System.Text.Json.Serialization;
+using Membership.Cli.Problems;
 using Membership.V1;
 
 namespace Membership.Cli.Resources;
@@ -16,13 +17,14 @@ internal record ResourceSummaryJson(
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? CopyOf,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)] bool PrimaryRole,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] CopyJson? Copy,
-    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Address)
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Address,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] OutlookJson? Outlook)
 {
     public static ResourceSummaryJson From(ResourceStatus resource, ResourceFormatter names) => new(
         resource.Name, resource.Type, KebabCaseEnumNames.Format(resource.State), names.GetNodeName(resource.Owner), resource.Reason,
         ResourceFormatter.FormatCode(resource.Code), resource.Stopped, resource.Held, resource.CopyOf.Length > 0 ? resource.CopyOf : null,
         resource.PrimaryRole, resource.Copy is { } copy ? CopyJson.From(copy) : null,
-        resource.Address.Length > 0 ? resource.Address : null);
+        resource.Address.Length > 0 ? resource.Address : null, OutlookJson.From(resource.Outlook));
 }
 
 /// <summary>The role and the sync state of one copy of replicated data. Values that are not known are left out.</summary>

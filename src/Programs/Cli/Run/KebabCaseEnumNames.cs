@@ -37,6 +37,9 @@ internal static class KebabCaseEnumNames
     public static string Format(MachineState state) => FindName(state) ?? $"state-{(int)state}";
 
     /// <inheritdoc cref="Format(ResourceState)"/>
+    public static string Format(OutlookKind kind) => FindName(kind) ?? $"state-{(int)kind}";
+
+    /// <inheritdoc cref="Format(ResourceState)"/>
     public static string Format(CopyRole role) => FindName(role) ?? $"state-{(int)role}";
 
     /// <inheritdoc cref="Format(ResourceState)"/>

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Membership.Cli.Problems;
 using Membership.Client;
 using Membership.V1;
 
@@ -56,9 +57,8 @@ internal static class QuorumFormatter
         if (quorum.Witness is { } witness)
             screen.AddLine(
                 new StyledSpan($" {symbols.Bar} {DescribeWitness(witness)}", witness.Granted ? TextStyle.Normal : TextStyle.Warning));
-        if (!quorum.Quorate)
-            screen.AddLine(new StyledSpan(
-                $" {symbols.Corner} next: mbr status {symbols.Separator} mbr link matrix {symbols.Separator} {SuggestFix(quorum)}"));
+        if (quorum.Outlook is { } outlook) OutlookFormatter.AddTo(screen, outlook, " ");
+        else if (!quorum.Quorate) screen.AddLine(new StyledSpan($" {symbols.Corner} next: mbr status {symbols.Separator} mbr link matrix"));
         screen.AddLine();
 
         var table = new Table("NODE", "ID", "VOTES", "PRESENT");
@@ -83,8 +83,4 @@ internal static class QuorumFormatter
         return $"witness {witness.Address} ({witness.Algorithm}, {witness.Votes} {(witness.Votes == 1 ? "vote" : "votes")}) "
             + $"{state}{reason}";
     }
-
-    private static string SuggestFix(Quorum quorum) => quorum.Flags.Any(static flag => flag is "waiting-for-all" or "no-record")
-        ? "mbr quorum cancel-wait-for-all, but only when the missing nodes are certainly down"
-        : "quorum returns automatically once the fault is fixed";
 }

@@ -1,6 +1,7 @@
 using System.ComponentModel.DataAnnotations;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
+using Membership.Cli.Problems;
 using Membership.V1;
 
 namespace Membership.Cli.Status;
@@ -13,7 +14,8 @@ internal record QuorumJson(
     bool Quorate, ulong Votes, ulong Needed, ulong Expected, string Reason, string Mode, IEnumerable<string> Flags, QuorumViewJson? View,
     IEnumerable<QuorumMemberJson> Members, ulong Epoch, bool Synchronizing, QuorumWitnessJson? Witness, ulong Revision, long TNs,
     long QuorateUntilNs, long ExclusiveFromNs, long QuorateForMs, long ExclusiveInMs, uint Rules,
-    IEnumerable<uint> RulesAwait) : IJsonDocument
+    IEnumerable<uint> RulesAwait,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] OutlookJson? Outlook) : IJsonDocument
 {
     JsonTypeInfo IJsonDocument.TypeInfo => StatusJsonContext.Default.QuorumJson;
 
@@ -22,7 +24,8 @@ internal record QuorumJson(
         quorum.View is { } view ? new QuorumViewJson(view.Number, view.Id) : null,
         quorum.Members.Select(static member => new QuorumMemberJson(member.Node, member.Name, member.Votes, member.Present)), quorum.Epoch,
         quorum.Synchronizing, quorum.Witness is { } witness ? QuorumWitnessJson.From(witness) : null, quorum.Revision, quorum.TNs,
-        quorum.QuorateUntilNs, quorum.ExclusiveFromNs, quorum.QuorateForMs, quorum.ExclusiveInMs, quorum.Rules, quorum.RulesAwait);
+        quorum.QuorateUntilNs, quorum.ExclusiveFromNs, quorum.QuorateForMs, quorum.ExclusiveInMs, quorum.Rules, quorum.RulesAwait,
+        OutlookJson.From(quorum.Outlook));
 }
 
 /// <summary>A line of <c>mbr quorum watch</c>.</summary>

@@ -69,7 +69,6 @@ internal static class BalancerStatusMapper
         ConfiguredWeight = (uint)server.Weight,
         Connections = observation?.Connections ?? 0,
         Applied = observation?.Applied == intent,
-        Serving = observation is { Failure: null or "", Applied.Mode: ServerMode.Enabled }
-            && (observation.Applied.Weight ?? server.Weight) > 0,
+        Serving = observation?.IsServing(server.Weight) == true,
     };
 }

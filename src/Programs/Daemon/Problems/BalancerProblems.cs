@@ -11,16 +11,17 @@ internal static class BalancerProblems
         from problem in Detect(balancer.Name, balancer.Status)
         select problem with { SuggestedCommand = $"mbr balancer show {balancer.Name}" };
 
+    /// <summary>Describes a balancer that has too few servers.</summary>
+    public static string DescribeLackOfServers(Failover.ResourceStatus resource)
+    {
+        var balancer = BalancerStatusMapper.ToProto(resource)!;   // not null: only a balancer lacks servers
+        return $"{resource.Spec.Name} has {(balancer.MinServers > 1 ? $"fewer than {balancer.MinServers} servers" : "no server")} "
+            + $"for new connections, so {(balancer.Servers[^1] is { Fallback: true } last ? $"they go to the fallback {last.Name}" : "it refuses them")}";
+    }
+
     private static IEnumerable<Problem> Detect(string name, BalancerStatus balancer)
     {
         var servers = balancer.Servers.Where(static each => !each.Fallback).ToList();
-        if (!servers.Exists(static each => each.Serving))
-            yield return new Problem(
-                ProblemKind.BalancerEmpty, name,
-                $"{name} has {(balancer.MinServers > 1 ? $"fewer than {balancer.MinServers} servers" : "no server")} "
-                + "for new connections, so "
-                + (balancer.Servers[^1] is { Fallback: true } last ? $"they go to the fallback {last.Name}." : "it refuses them."),
-                "Repair or enable a server.");
         if (servers.FindAll(static each => each is { Mode: BalancerServerMode.Enabled, Health: BalancerServerHealth.Down }) is
             [var first, ..] down)
             yield return new Problem(

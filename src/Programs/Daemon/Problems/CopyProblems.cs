@@ -4,7 +4,7 @@ using Membership.KeeperContract;
 
 namespace Membership.Daemon.Problems;
 
-/// <summary>Detects replicated data that takes no writes, has diverged, or has fewer copies in sync than it should.</summary>
+/// <summary>Detects replicated data that has diverged, or has fewer copies in sync than it should.</summary>
 internal static class CopyProblems
 {
     /// <summary>After a failover or a move, a secondary normally needs a moment to be in sync again.</summary>
@@ -25,33 +25,9 @@ internal static class CopyProblems
                     "Replace the script drbddisk by a resource of type drbd.");
             if (resource is not { Spec: { IsPrimaryRole: true, Capabilities.KeepsInSyncSet: true }, IsRemoved: false, CopySet: { } set })
                 continue;
-            if (resource.Code == ReasonCodes.WritesBlocked) yield return DescribeBlockedWrites(facts, resource, set);
             foreach (var problem in set.Copies.Select(copy => DetectForCopy(facts, set, copy)).OfType<Problem>()) yield return problem;
             if (DetectPendingRestart(facts, set) is { } pending) yield return pending;
         }
-    }
-
-    /// <summary>Returns the advice to state that absent nodes have stayed down, or null if that would not help.</summary>
-    public static Problem? AdviseOnUnheardNodes(ProblemFacts facts, CopySet set, Problem problem)
-    {
-        if (set.FindCopyForStatement() is not { } copy) return null;
-        var (name, node, absent) = (set.Spec.Name, facts.NameOf(copy), set.Unheard.Select(facts.NameOf).ToList());
-        return problem with
-        {
-            NextStep = $"Bring {NameListFormatter.Join(absent)} back. Or state that {name} has not run there without {node}, "
-                + "if you are certain.",
-            SuggestedCommand = $"mbr resource promote {name} {node}{string.Concat(absent.Select(static each => $" --stayed-down {each}"))}",
-        };
-    }
-
-    private static Problem DescribeBlockedWrites(ProblemFacts facts, ResourceStatus resource, CopySet set)
-    {
-        var problem = new Problem(
-            ProblemKind.WritesBlocked, set.Spec.Name, $"{set.Spec.Name}: {facts.Formatter.Format(resource.Reason)}.",
-            $"{(set.CommitWait is null ? "Bring the other copies back" : "Check the disks and the replication link")}. "
-            + "Clients wait meanwhile, and no acknowledged write is lost.")
-        { SuggestedCommand = $"mbr resource show {set.Spec.Name}" };
-        return AdviseOnUnheardNodes(facts, set, problem) ?? problem;
     }
 
     private static Problem? DetectPendingRestart(ProblemFacts facts, CopySet set)

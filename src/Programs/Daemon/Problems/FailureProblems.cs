@@ -16,16 +16,6 @@ internal static class FailureProblems
     public static Problem? Detect(ProblemFacts facts, ResourceStatus resource) =>
         resource.Failures.Count > 0 && resource.State != ResourceState.Failed ? CreatePastFailuresProblem(facts, resource) : null;
 
-    public static Problem CreateFailedProblem(ProblemFacts facts, ResourceStatus resource)
-    {
-        var name = resource.Spec.Name;
-        return WithRetryCommand(
-            facts, resource,
-            new Problem(
-                ProblemKind.ResourceDown, name, $"{name} is not running on any node. It {DescribeFailures(facts, resource)}.",
-                $"{GetFailureAdvice(facts, resource)} Then clear the failures to retry immediately."));
-    }
-
     /// <summary>
     /// Reports a resource's earlier failures. A resource no longer starts on a node where it has exceeded its restart limit. A failed
     /// health check is a warning even below that limit: a service that hangs leaves no other trace that monitoring could see.
@@ -48,7 +38,7 @@ internal static class FailureProblems
     /// <summary>
     /// Formats a clause such as "failed on n1 and n2. Last error on n2: ...". The node with the most failures comes last.
     /// </summary>
-    private static string DescribeFailures(ProblemFacts facts, ResourceStatus resource)
+    public static string DescribeFailures(ProblemFacts facts, ResourceStatus resource)
     {
         var failures = SortFailures(resource);
         if (failures.Count == 0) return $"failed: {facts.Formatter.Format(resource.Reason)}";

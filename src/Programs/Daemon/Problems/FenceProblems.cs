@@ -1,10 +1,9 @@
-using Membership.Configuration;
 using Membership.Failover;
 using Membership.Links;
 
 namespace Membership.Daemon.Problems;
 
-/// <summary>Detects nodes that could not be fenced if they failed, and reports nodes that are being fenced or were fenced.</summary>
+/// <summary>Detects faulty fence devices and watchdogs, and reports nodes that are being fenced or were fenced.</summary>
 internal static class FenceProblems
 {
     /// <summary>Returns the fencing and watchdog problems.</summary>
@@ -12,7 +11,6 @@ internal static class FenceProblems
     {
         if (DetectUnusableWatchdog(facts) is { } watchdog) yield return watchdog;
         if (facts.Resources?.State is not { IsPrimary: true } state) yield break;
-        if (DetectMissingFencing(facts, state) is { } missing) yield return missing;
         foreach (var open in state.FencingRequests.Where(static each => each.Proof is null).DistinctBy(static each => each.Request.Node))
             yield return DescribeOpenRequest(facts, open);
         foreach (var machine in state.Fencing)
@@ -87,11 +85,11 @@ internal static class FenceProblems
         if (machine.Executor is { } executor)
             return new Problem(
                 ProblemKind.FencingInProgress, name, $"{facts.NameOf(executor)} is fencing {name}.",
-                "Wait. Blocked resources start on other nodes as soon as it is powered off.");
+                "No action is needed: blocked resources start on other nodes as soon as it is powered off.");
         if (facts.Resources?.GetSecondsUntilFencing(machine.Node) is { } seconds)
             return new Problem(
                 ProblemKind.FencingInProgress, name, $"{name} will be fenced in {seconds}s unless it returns.",
-                $"Wait. If you know that {name} is powered off, a confirmation ends the wait.")
+                $"No action is needed. If you know that {name} is powered off, a confirmation ends the wait.")
             { SuggestedCommand = $"mbr node confirm-down {name}" };
         if (!IsMissing(facts, machine.Node))
         {
@@ -99,7 +97,7 @@ internal static class FenceProblems
                 ? new Problem(
                     ProblemKind.FencingInProgress, name,
                     $"An operator requested fencing of {name}. It will be powered off once its movable resources have moved away.",
-                    "Wait, or cancel the request.")
+                    "No action is needed, unless you want to cancel the request.")
                 { SuggestedCommand = $"mbr fence on {name}" }
                 : null;
         }
@@ -115,42 +113,6 @@ internal static class FenceProblems
                 "Power it on again once it is repaired.")
             { SuggestedCommand = $"mbr fence on {name}" };
     }
-
-    /// <summary>
-    /// Reports the nodes that may run exclusive resources but cannot be fenced. They share one problem, because one configuration change
-    /// fixes all of them.
-    /// </summary>
-    private static Problem? DetectMissingFencing(ProblemFacts facts, FailoverState state)
-    {
-        var exclusive = state.Resources
-            .Where(resource =>
-                resource is { Spec.Exclusive: true, IsStopped: false }
-                && facts.Configuration.Nodes.Count(node => MayRunOnNode(resource.Spec, node)) > 1)
-            .Select(static resource => resource.Spec)
-            .ToList();
-        var unprotectedNodes = facts.Configuration.Nodes
-            .Where(node =>
-                exclusive.Exists(spec => MayRunOnNode(spec, node)) && !IsMissing(facts, node.Id) && !state.WithoutKeeper.Contains(node.Id))
-            .Where(node =>
-                !state.Fencing.Any(
-                    machine => machine.Node == node.Id && (machine.Capabilities.Count > 0 || machine.Watchdog > TimeSpan.Zero)))
-            .Where(node => node.FencingLevels.Count == 0 || !IsAlone(facts, node.Id))   // only other members report a node's devices
-            .Select(static node => node.Name).ToList();
-        if (unprotectedNodes.Count == 0) return null;
-        var (have, one) = unprotectedNodes.Count == 1 ? ("has", "it") : ("have", "one of them");
-        return new Problem(
-            ProblemKind.FencingNotConfigured, facts.Configuration.ClusterName,
-            $"{NameListFormatter.Join(unprotectedNodes)} {have} no fence device and no usable watchdog. "
-            + $"If {one} is lost, {NameListFormatter.Join([.. exclusive.Select(static spec => spec.Name)], "or")} stays blocked until an "
-            + $"operator confirms that the node is down.",
-            "Configure `fence` or `watchdog` for each of these nodes.");
-    }
-
-    private static bool MayRunOnNode(ResourceSpec spec, NodeConfiguration node) =>
-        !node.IsNonVotingMember && spec.MayRunOn(node.Id);
-
-    private static bool IsAlone(ProblemFacts facts, NodeId node) =>
-        facts.Quorum?.Members.All(member => member.Node == node || !member.IsPresent) ?? false;
 
     private static bool IsMissing(ProblemFacts facts, NodeId node) =>
         facts.Quorum?.Members.Any(member => member.Node == node && !member.IsPresent) ?? false;

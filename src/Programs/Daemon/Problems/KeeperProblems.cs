@@ -8,7 +8,7 @@ namespace Membership.Daemon.Problems;
 /// <summary>Detects nodes on which services cannot start, and reports why.</summary>
 internal static class KeeperProblems
 {
-    public const string RestartCommand = "systemctl restart membership-keeper";
+    private const string RestartCommand = Outlooks.RemedyCatalogue.RestartKeeperCommand;
 
     /// <summary>Returns the problems with keepers, standby nodes and mismatched resources sections.</summary>
     public static IEnumerable<Problem> Detect(ProblemFacts facts)

@@ -28,6 +28,8 @@ internal sealed class NextFailureForecaster(RingHost host, TimeProvider time)
     /// </summary>
     private const int UnthrottledSizeMax = 128;
 
+    private const int NamedOutagesMax = 4;
+
     /// <summary>A computation that takes longer than this is followed by a cooldown.</summary>
     private static readonly TimeSpan SlowComputation = TimeSpan.FromMilliseconds(50);
 
@@ -41,7 +43,7 @@ internal sealed class NextFailureForecaster(RingHost host, TimeProvider time)
 
     /// <summary>A cached forecast and the inputs that it was computed from.</summary>
     private sealed record CachedForecast(
-        QuorumState Quorum, ulong Revision, int NotReadyCount, string FailingNodes, string WitnessGrantees, string Text);
+        QuorumState Quorum, ulong Revision, int NotReadyCount, string FailingNodes, string WitnessGrantees, string? Outages, string Text);
 
     /// <summary>Returns the forecast for the given facts.</summary>
     /// <remarks>
@@ -49,24 +51,26 @@ internal sealed class NextFailureForecaster(RingHost host, TimeProvider time)
     /// unless the quorum state or the readiness of the nodes has changed.
     /// </remarks>
     /// <param name="facts">The current state of the node and the cluster.</param>
-    /// <param name="diskFullNodes">The names of the nodes that will stop at the next cluster change because their disks are full.</param>
+    /// <param name="problems">The current problems, one for each id.</param>
     /// <param name="isRequested">True if a client is waiting for the result.</param>
     /// <param name="cancellationToken">Cancels the wait for the ring thread.</param>
     public async Task<string> GetForecastAsync(
-        ProblemFacts facts, IReadOnlyCollection<string> diskFullNodes, bool isRequested, CancellationToken cancellationToken)
+        ProblemFacts facts, IReadOnlyList<V1.Problem> problems, bool isRequested, CancellationToken cancellationToken)
     {
         if (facts.AwaitsMatchingResources) return "The cluster has no active resources yet, so it protects no service.";
         var last = _cachedForecast;
         if (facts.Quorum is not { View: not null } quorum || !facts.IsFresh) return last?.Text ?? "";
         var resources = facts.Resources?.State.Resources ?? [];
         var notReadyCount = resources.Sum(static resource => resource.NotReady.Count);
-        var fallback = last?.Quorum == quorum && last.NotReadyCount == notReadyCount ? last.Text : "";
+        var diskFullNodes = problems.Where(ProblemKind.DiskFull.Matches).Select(static problem => problem.About).ToHashSet();
+        var outages = DescribeOutages(problems.Where(OutageProblems.IsOutage).Select(static problem => problem.About));
+        var fallback = last?.Quorum == quorum && last.NotReadyCount == notReadyCount && last.Outages == outages ? last.Text : "";
         var failingNodes = quorum.View.Members.Select(static member => member.Node)
             .Where(node => diskFullNodes.Contains(facts.NameOf(node)))
             .ToList();
         var now = new CachedForecast(
             quorum, facts.Resources?.Revision ?? 0, notReadyCount, string.Join(' ', failingNodes),
-            string.Join(' ', facts.Ring?.Quorum.WitnessGrantHolders ?? []), fallback);
+            string.Join(' ', facts.Ring?.Quorum.WitnessGrantHolders ?? []), outages, fallback);
         if (now == last) return fallback;
         if (quorum.View.Members.Count * Math.Max(1, resources.Count) <= UnthrottledSizeMax) return await RecomputeAsync(cancellationToken);
         var isCoolingDown = _lastDuration > SlowComputation && time.GetElapsedTime(_finishedAt) < _lastDuration * CooldownFactor;
@@ -99,7 +103,7 @@ internal sealed class NextFailureForecaster(RingHost host, TimeProvider time)
                 static ring => (ring.Node.LastQuorumDecisionInput, ring.Node.FailoverForecast), cancellation);
             var startedAt = Stopwatch.GetTimestamp();
             var sentence = ComputeForecastText(
-                quorum, quorumInput, forecast, facts.NameOf, facts.Configuration.Quorum.Witness is not null, failingNodes);
+                quorum, quorumInput, forecast, facts.NameOf, facts.Configuration.Quorum.Witness is not null, failingNodes, outages);
             (_cachedForecast, _finishedAt, _lastDuration) =
                 (now with { Text = sentence }, time.GetTimestamp(), Stopwatch.GetElapsedTime(startedAt));
             return sentence;
@@ -113,13 +117,15 @@ internal sealed class NextFailureForecaster(RingHost host, TimeProvider time)
     /// <param name="nameOf">Returns the name of a node.</param>
     /// <param name="hasWitness">True if the cluster has a witness, whose failure is then simulated too.</param>
     /// <param name="failingNodes">The members that will stop at the next cluster change, whichever node fails.</param>
+    /// <param name="outages">The result of <see cref="DescribeOutages"/>. It replaces the promise of tolerance.</param>
     public static string ComputeForecastText(
         QuorumState quorum,
         QuorumInput quorumInput,
         Forecast? forecast,
         Func<NodeId, string> nameOf,
         bool hasWitness,
-        IReadOnlyCollection<NodeId> failingNodes)
+        IReadOnlyCollection<NodeId> failingNodes,
+        string? outages = null)
     {
         if (quorum.IsFirstStart) return "Nothing runs until all nodes have joined for the first time.";
         if (!quorum.IsQuorate) return "This partition already has no quorum, so another failure would change nothing.";
@@ -134,6 +140,7 @@ internal sealed class NextFailureForecaster(RingHost host, TimeProvider time)
         var impacts = losses.Where(static loss => loss.What.Length > 0).GroupBy(static loss => loss.What, static loss => loss.Who).ToList();
         if (impacts.Count == 0)
         {
+            if (outages is not null) return outages;
             var tolerance = FailureTolerance.Measure(
                 quorum, quorumInput, forecast?.Owners ?? [], failingNodes,
                 lost => DescribeImpact(quorum, quorumInput, forecast, lost).Length == 0);
@@ -143,6 +150,16 @@ internal sealed class NextFailureForecaster(RingHost host, TimeProvider time)
         var text = string.Join("; ", impacts.Select(static loss => $"if {NameListFormatter.Join([.. loss], "or")} fails, {loss.Key}"));
         return $"{char.ToUpperInvariant(text[0])}{text[1..]}.";
     }
+
+    /// <summary>Returns a sentence about the resources that are not serving, or null if there are none.</summary>
+    public static string? DescribeOutages(IEnumerable<string> resources) =>
+        resources.Distinct().Order(StringComparer.Ordinal).ToList() switch
+    {
+        [] => null,
+        [var only] => $"{only} is not serving.",
+        { Count: <= NamedOutagesMax } few => $"{NameListFormatter.Join(few)} are not serving.",
+        var many => $"{many.Count} resources are not serving.",
+    };
 
     private static string DescribeTolerance(FailureTolerance tolerance, bool hasWitness)
     {

@@ -1,3 +1,4 @@
+using Membership.Daemon.Outlooks;
 using Membership.V1;
 
 namespace Membership.Daemon.Problems;
@@ -37,7 +38,7 @@ internal sealed record Problem(ProblemKind Kind, string Subject, ProblemLevel Le
     /// <summary>The ids of other members' problems that give another cause for the same symptom. They are not listed.</summary>
     public IReadOnlyList<string> Supersedes { get; init; } = [];
 
-    /// <summary>For a resource that is down, the resource at the end of its chain of waits, which may be itself.</summary>
+    /// <summary>The resource under whose problem this one is shown, which may be its own subject. Null if it stands alone.</summary>
     public string? RootCause { get; init; }
 
     /// <summary>The id of a more precise diagnosis that replaces this problem if another member reports it, or null.</summary>
@@ -48,4 +49,25 @@ internal sealed record Problem(ProblemKind Kind, string Subject, ProblemLevel Le
     /// over that of nodes that only infer it.
     /// </summary>
     public bool IsObservedLocally { get; init; }
+
+    /// <summary>The deadline or the remedies from which <see cref="NextStep"/> was derived, or null.</summary>
+    public Outlook? Outlook { get; private init; }
+
+    /// <summary>Returns this problem with the advice of an outlook.</summary>
+    public Problem WithOutlook(Outlook outlook)
+    {
+        // One command is suggested where only one can be shown. It must work without an absent host, and must not give up data or quorum.
+        var suggested = outlook is { Kind: OutlookKind.Until, LeftMs: >= 0 } ? null : outlook.Remedies
+            .Where(static each => each is { Command.Length: > 0, Code: not ("lose-writes" or "override-quorum" or "cancel-wait-for-all") })
+            .MinBy(static each => each.Code == "bring-back");
+        var steps = outlook.Remedies.Select(
+            each => ReferenceEquals(each, suggested) && outlook.Remedies.Count == 1 ? each.Text : RemedyText.Format(each));
+        return this with
+        {
+            Outlook = outlook,
+            NextStep = $"{string.Join(". Or: ", outlook.Text.Length > 0 ? steps.Prepend(outlook.Text) : steps)}.",
+            SuggestedCommand = suggested?.Command ?? "",
+            NodeToRunCommandOn = suggested?.On ?? "",
+        };
+    }
 }

@@ -52,7 +52,7 @@ internal sealed class ProblemMonitor(
         var problems = registry.RebuildProblemList(ProblemDetectors.DetectAll(facts));
         return new StatusInputs(
             facts.Ring, facts.IsFresh, registry.ListMerged(),
-            await _forecaster.GetForecastAsync(facts, GetDiskFullNodes(problems), isRequested: true, cancellationToken));
+            await _forecaster.GetForecastAsync(facts, problems, isRequested: true, cancellationToken));
     }
 
     /// <summary>Returns the current problems with a separate note for each node, as metrics and health checks need them.</summary>
@@ -103,7 +103,7 @@ internal sealed class ProblemMonitor(
         var problems = registry.RebuildProblemList(detected);
         await ReportAsync(facts, detected, cancellationToken);
         SaveSharedState();
-        await _forecaster.GetForecastAsync(facts, GetDiskFullNodes(problems), isRequested: false, cancellationToken);
+        await _forecaster.GetForecastAsync(facts, problems, isRequested: false, cancellationToken);
     }
 
     /// <summary>Reports also carry hidden problems and the web page's sessions, which must not wait for an evaluation.</summary>
@@ -131,7 +131,4 @@ internal sealed class ProblemMonitor(
         file?.SaveIfChanged(registry.HiddenEntries);
         Logins?.SaveIfChanged();
     }
-
-    private static HashSet<string> GetDiskFullNodes(IEnumerable<V1.Problem> problems) =>
-        [.. problems.Where(ProblemKind.DiskFull.Matches).Select(static problem => problem.About)];
 }

@@ -353,6 +353,7 @@ internal sealed class ProblemRegistry(NodeId self, TimeProvider time)
             Next = problem.NextStep,
             Command = problem.SuggestedCommand,
             On = problem.NodeToRunCommandOn,
+            Outlook = problem.Outlook,
             ToldBy = { self.Value },
         });
     }

@@ -19,13 +19,13 @@ internal static class QuorumProblems
     public static IEnumerable<Problem> Detect(ProblemFacts facts)
     {
         var self = facts.Self.Name;
-        if (facts is { Quorum.IsWithdrawn: true, IsFresh: true })
+        if (facts is { Quorum: { IsWithdrawn: true } withdrawn, IsFresh: true })
         {
-            yield return new Problem(
-                ProblemKind.NoQuorum, facts.Configuration.ClusterName,
-                $"{self} has withdrawn from the cluster, because a write to its state directory does not complete. "
-                + "The rest of the status is the last known state.",
-                $"Check the disk that holds {facts.Host.StateDirectory} on {self} with dmesg. {self} rejoins when the write completes.");
+            yield return CreateNoQuorumProblem(facts, withdrawn) with
+            {
+                Text = $"{self} has withdrawn from the cluster, because a write to its state directory {facts.Host.StateDirectory} does "
+                    + "not complete. It rejoins when the write completes. The rest of the status is the last known state.",
+            };
             yield break;
         }
 
@@ -41,7 +41,7 @@ internal static class QuorumProblems
         if (facts.Quorum is not { } quorum) yield break;
         if (quorum.RefusedMembers.Count > 0)
         {
-            yield return CreateNoQuorumProblem(facts, quorum) with { NextStep = "Run the same release on all nodes." };
+            yield return CreateNoQuorumProblem(facts, quorum);
             yield return CreateRefusalProblem(facts, quorum);
             yield break;
         }
@@ -56,23 +56,20 @@ internal static class QuorumProblems
         foreach (var problem in DetectWitnessProblems(facts, quorum)) yield return problem;
     }
 
-    private static Problem CreateNoQuorumProblem(ProblemFacts facts, QuorumState quorum)
+    private static Problem CreateNoQuorumProblem(ProblemFacts facts, QuorumState quorum) =>
+        new Problem(ProblemKind.NoQuorum, facts.Configuration.ClusterName, DescribeLackOfQuorum(facts, quorum), "")
+            .WithOutlook(facts.Formatter.GetOutlook(quorum, facts.Ring?.Now ?? default));
+
+    private static string DescribeLackOfQuorum(ProblemFacts facts, QuorumState quorum)
     {
-        var cluster = facts.Configuration.ClusterName;
-        var present = quorum.Members.Count(static member => member.IsPresent);
-        if (quorum is { IsFirstStart: true, View: not null, RefusedMembers.Count: 0 } && present < quorum.Members.Count)
-            return new Problem(
-                ProblemKind.NoQuorum, cluster,
-                $"First start: the cluster waits for all nodes, and has no quorum until then "
-                + $"({present} of {quorum.Members.Count} present).",
-                "Start the missing nodes. Only if you are certain that they are down, run `mbr quorum cancel-wait-for-all`.");
+        var (present, all) = (quorum.Members.Count(static member => member.IsPresent), quorum.Members.Count);
+        if (quorum is { IsFirstStart: true, View: not null, RefusedMembers.Count: 0 } && present < all)
+            return $"First start: the cluster waits for all nodes, and has no quorum until then ({present} of {all} present).";
         var kept = facts.Resources?.State.SuspendedResources.Where(static each => each.Value.Action == LeaseExpiryAction.Run).ToList()
             ?? [];
         var consequence = kept.Count > 0 ? $"starts no services, but still runs {NameListFormatter.Join([.. kept.Select(static each => each.Key)])}"
             : facts.Configuration.Resources.Count > 0 ? "runs no services" : "is inactive";
-        return new Problem(
-            ProblemKind.NoQuorum, cluster, $"This partition has no quorum and {consequence}: {facts.Formatter.FormatReason(quorum)}.",
-            "The cluster recovers automatically as soon as enough nodes rejoin.");
+        return $"This partition has no quorum and {consequence}: {facts.Formatter.Format(quorum.Explanation)}.";
     }
 
     /// <summary>Describes the refusal of older daemons. They display this problem too, so its text names the local node.</summary>

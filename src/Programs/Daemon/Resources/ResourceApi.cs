@@ -335,7 +335,10 @@ internal sealed class ResourceApi(
     /// <summary>A resource that was removed from the configuration leaves the table as soon as it has stopped.</summary>
     private static ResourceStatus FindAgain(ResourceSnapshot known, ResourceStatus before) =>
         known.State.Resources.FirstOrDefault(each => each.Spec.Name == before.Spec.Name)
-        ?? before with { State = ResourceState.Stopped, Owner = null, IsHeld = false, NeedsOperator = false, Code = ReasonCodes.Removed };
+        ?? before with
+        {
+            State = ResourceState.Stopped, Owner = null, IsHeld = false, Outlook = new Quorum.Outlook.Idle(), Code = ReasonCodes.Removed,
+        };
 
     private List<ResourceStatus> FindResources(string name) => ResourceLookup.Find(Current.State.Resources, name);
 

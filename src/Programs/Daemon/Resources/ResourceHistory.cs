@@ -22,9 +22,25 @@ internal sealed record ResourceSnapshot(FailoverState State, ulong Revision, lon
     /// <summary>The zero of the instants in <see cref="State"/>, in CLOCK_MONOTONIC nanoseconds.</summary>
     public long ClockOrigin { get; init; }
 
+    /// <summary>The current time on the clock of <see cref="State"/>.</summary>
+    public Instant Now => new(Stopwatch.GetTimestamp() - ClockOrigin);
+
+    /// <summary>
+    /// Returns the time since which a node must have been powered off or rebooted for an operator to confirm it down, or null if the node
+    /// is not awaited.
+    /// </summary>
+    public DateTimeOffset? GetMissingSince(NodeId node)
+    {
+        foreach (var (absence, since) in MissingSince)
+        {
+            if (absence.Node == node) return DateTimeOffset.UtcNow - TimeSpan.FromMicroseconds((Stopwatch.GetTimestamp() - since) / 1_000);
+        }
+
+        return null;
+    }
+
     /// <summary>Returns the whole seconds, rounded up, until an instant of the state; null if it has passed.</summary>
-    public long? GetSecondsUntil(Instant instant) =>
-        instant.Nanoseconds + ClockOrigin - Stopwatch.GetTimestamp() is > 0 and var left ? (long)Math.Ceiling(left / 1e9) : null;
+    public long? GetSecondsUntil(Instant instant) => (instant - Now).TotalSeconds is > 0 and var left ? (long)Math.Ceiling(left) : null;
 
     /// <summary>Returns the seconds for which fencing of a node still waits for the grace or for its turn; null if it does not.</summary>
     public long? GetSecondsUntilFencing(NodeId node) => State.FencingTurns.TryGetValue(node, out var turn) ? GetSecondsUntil(turn) : null;

@@ -1,8 +1,8 @@
 using System.Diagnostics;
-using System.Globalization;
 using Membership.Configuration;
 using Membership.Daemon.Balancing;
 using Membership.Daemon.Configuration;
+using Membership.Daemon.Outlooks;
 using Membership.Daemon.Views;
 using Membership.Failover;
 using Membership.KeeperContract;
@@ -20,10 +20,10 @@ internal sealed class ResourceStateMapper(CurrentConfiguration configuration, Qu
 
     public Proto.ResourceTable ToProto(ResourceSnapshot known)
     {
-        var state = known.State;
+        var (state, outlooks) = (known.State, CreateOutlookMapper(known));
         return new Proto.ResourceTable
         {
-            Resources = { state.Resources.Select(resource => ToProto(GetVisibleStatus(known, resource))) },
+            Resources = { state.Resources.Select(resource => ToProto(known, resource, outlooks)) },
             Nodes =
             {
                 configuration.Value.Nodes.Select(node => ToProto(known, node.Id, node.Name)),
@@ -55,7 +55,7 @@ internal sealed class ResourceStateMapper(CurrentConfiguration configuration, Qu
     private ResourceStatus GetVisibleStatus(ResourceSnapshot known, ResourceStatus resource)
     {
         var state = known.State;
-        if (state.IsPrimary) return AddTimeLeft(known, resource);
+        if (state.IsPrimary) return resource;
         resource = resource with { CopySet = null };
         if (state.SuspendedResources.TryGetValue(resource.Spec.Name, out var policy)) return DescribeSuspension(known, resource, policy);
         if (state.LocalResources.Contains(resource.Spec.Name)) return resource;
@@ -88,13 +88,6 @@ internal sealed class ResourceStateMapper(CurrentConfiguration configuration, Qu
 
     private static NodeText DescribeLastOwner(ResourceStatus resource) =>
         resource.Owner is { } owner ? $"; last known on node {owner}" : NodeText.Empty;
-
-    private static ResourceStatus AddTimeLeft(ResourceSnapshot known, ResourceStatus resource) =>
-        resource.Code == ReasonCodes.AwaitsGrace && known.State.GraceEnds.Values.Max(known.GetSecondsUntil) is { } grace
-            ? resource with { Reason = $"{resource.Reason} ({grace}s left)" }
-            : resource.LostWith is { } node && known.GetSecondsUntilFencing(node) is { } turn
-                ? resource with { Reason = $"{resource.Reason} (fencing begins in {turn}s)" }
-                : resource;
 
     private static ResourceStatus DescribeSuspension(ResourceSnapshot known, ResourceStatus resource, LeaseExpiryPolicy policy)
     {
@@ -194,11 +187,12 @@ internal sealed class ResourceStateMapper(CurrentConfiguration configuration, Qu
         if (named[0].Spec.IsPrimaryRole) named = [named[0]];
 
         // A copy that does not run needs the explanation most.
-        var visible = GetVisibleStatus(known, named.Find(static each => each.NeedsOperator) ?? named[0]);
+        var outlooks = CreateOutlookMapper(known);
+        var visible = ToProto(known, named.Find(static each => each.NeedsOperator) ?? named[0], outlooks);
         return new Proto.ExplainResourceResponse
         {
-            Resource = ToProto(visible),
-            Decision = names.Format(visible.Reason),
+            Resource = visible,
+            Decision = visible.Reason,
             DecisionCode = visible.Code,
             Nodes =
             {
@@ -207,8 +201,24 @@ internal sealed class ResourceStateMapper(CurrentConfiguration configuration, Qu
                     .OrderByDescending(choice => choice.Chosen)
                     .ThenByDescending(choice => choice.Possible),
             },
-            Changes = { named.SelectMany(each => ListPossibleChanges(known, each)).Distinct().Select(names.Format) },
+            Changes =
+            {
+                known.State.IsPrimary ? [] : visible.Outlook.Remedies.Select(RemedyText.Format),
+                named.SelectMany(each => ListPossibleChanges(known.State, each, outlooks)).Distinct().Select(names.Format),
+            },
         };
+    }
+
+    private OutlookMapper CreateOutlookMapper(ResourceSnapshot known) => new(configuration.GetDisplayName, known.Now, known);
+
+    /// <summary>Outside a primary view, every resource waits for what the quorum waits for.</summary>
+    private Proto.ResourceStatus ToProto(ResourceSnapshot known, ResourceStatus resource, OutlookMapper outlooks)
+    {
+        var (mapped, quorum) = (ToProto(GetVisibleStatus(known, resource)), quorumStates.Current?.State);
+        mapped.Outlook = known.State.IsPrimary ? outlooks.ToProto(resource.Outlook)
+            : quorum is { IsQuorate: false } ? names.GetOutlook(quorum, known.Now)
+            : outlooks.ToProto(QuorumOutlook.AwaitDecision(quorum, known.State.ViewEndedAt));
+        return mapped;
     }
 
     private Proto.ResourceNode ToProto(ResourceSnapshot known, NodeId node, string name) => new()
@@ -222,28 +232,10 @@ internal sealed class ResourceStateMapper(CurrentConfiguration configuration, Qu
         KeeperMissing = known.State.Resources.Count > 0 && known.State.WithoutKeeper.Contains(node),
         StaysOff = known.State.PermanentlyDown.Contains(node),
         LeftCleanly = known.State.LeftCleanly.Contains(node),
-        MissingSinceUnixMs = GetMissingSince(known, node)?.ToUnixTimeMilliseconds() ?? 0,
+        MissingSinceUnixMs = known.GetMissingSince(node)?.ToUnixTimeMilliseconds() ?? 0,
         Attributes = { configuration.Value.FindNode(node)?.Attributes.ToDictionary() ?? [] },
         TransientAttributes = { GetTransientAttributes(known.State, node) },
     };
-
-    /// <summary>
-    /// Returns the time since which a node must have been powered off or rebooted for an operator to confirm it down, or null if the node
-    /// is not awaited.
-    /// </summary>
-    /// <remarks>
-    /// The local host has been running for that whole time. So if two nodes are partitioned from each other, only one of them can
-    /// truthfully be confirmed down.
-    /// </remarks>
-    private static DateTimeOffset? GetMissingSince(ResourceSnapshot known, NodeId node)
-    {
-        foreach (var (absence, since) in known.MissingSince)
-        {
-            if (absence.Node == node) return DateTimeOffset.UtcNow - TimeSpan.FromMicroseconds((Stopwatch.GetTimestamp() - since) / 1_000);
-        }
-
-        return null;
-    }
 
     private bool IsQuorate => quorumStates.Current?.State.IsQuorate ?? false;
 
@@ -281,55 +273,28 @@ internal sealed class ResourceStateMapper(CurrentConfiguration configuration, Qu
         };
     }
 
-    private IEnumerable<NodeText> ListPossibleChanges(ResourceSnapshot known, ResourceStatus resource)
+    /// <summary>Lists the remedies, and then what else would change the placement.</summary>
+    private IEnumerable<NodeText> ListPossibleChanges(FailoverState state, ResourceStatus resource, OutlookMapper outlooks)
     {
-        var (state, name) = (known.State, resource.Spec.Name);
-        if (resource.IsStopped) yield return $"`mbr resource start {name}` starts it again";
-        if (resource.IsHeld) yield return $"`mbr resource release {name}` lets the cluster manage it again";
-        if (resource.PinnedBy is { } held) yield return $"`mbr resource release {held}` lets it stop, move and restart again";
-        if (resource is { Code: ReasonCodes.StopFailed, Owner: { } stuck })
-            yield return $"if it is not running on node {stuck}, "
-                + $"`mbr resource confirm-stopped {name} {configuration.GetDisplayName(stuck)}` ends the failed stop";
+        var name = resource.Spec.Name;
+        List<Remedy> remedies = [.. state.IsPrimary ? resource.Outlook.Remedies : []];
+        if (resource.IsStopped) remedies.Add(new Remedy(RemedyKind.StartResource, Resource: name));
+        if ((resource.IsHeld ? name : resource.PinnedBy) is { } held) remedies.Add(new Remedy(RemedyKind.Release, Resource: held));
+        if (resource.Owner is not null)
+        {
+            remedies.AddRange(
+                from failure in resource.Failures
+                where failure.Value.Count > resource.Spec.Restarts
+                select new Remedy(RemedyKind.RepairResource, failure.Key, name));
+            remedies.AddRange(resource.AwaitedProbes.Select(node => new Remedy(RemedyKind.SkipProbe, node, name)));
+            remedies.AddRange(
+                state.Standby.Where(node => configuration.Value.FindNode(node) is not null)
+                    .Select(static node => new Remedy(RemedyKind.BringOnline, node)));
+            remedies.AddRange(state.WithoutKeeper.Select(static node => new Remedy(RemedyKind.RestartKeeper, node)));
+        }
+
+        foreach (var remedy in remedies) yield return RemedyText.Format(outlooks.Remedies.Describe(remedy));
         if (resource.MovedTo is { } moved)
-            yield return $"the manual move to node {moved} is cancelled as soon as that node can no longer run it";
-        if (resource.Failures.Any(failure => failure.Value.Count > resource.Spec.Restarts))
-            yield return $"`mbr resource clear {name}` clears its failures and retries it";
-        if (resource is { LostWith: { } lost, Wanted: not null } && !resource.AwaitedProbes.Contains(lost))
-            yield return $"if the host of node {lost} has been powered off or rebooted{FormatMissingSince(known, lost)}, "
-                + $"`mbr node confirm-down` for that node lets {name} start elsewhere";
-
-        if (resource.Wanted is null && resource.Obstacles.Any(static obstacle => obstacle.Code == ReasonCodes.NoCapacity))
-            yield return "stopping another resource that needs the same capacity, or raising it under has:, would make room for it";
-        if (state.IsPrimary)
-        {
-            foreach (var change in resource.AwaitedProbes.SelectMany(node => ListWaysPastProbe(known, name, node))) yield return change;
-        }
-
-        foreach (var node in state.Standby.Where(node => configuration.Value.FindNode(node) is not null))
-            yield return $"`mbr node online` for node {node} lets resources run there again";
-        foreach (var node in state.WithoutKeeper) yield return $"starting the keeper on node {node} would let resources run there";
+            yield return $"The manual move to node {moved} is cancelled as soon as that node can no longer run it";
     }
-
-    private IEnumerable<string> ListWaysPastProbe(ResourceSnapshot known, string resource, NodeId node)
-    {
-        var name = configuration.GetDisplayName(node);
-        if (IsPresent(node))
-        {
-            yield return $"the wait for {name} ends when its keeper has probed {resource}; if it persists, read the keeper's log there";
-        }
-        else
-        {
-            yield return $"bringing {name} back lets the cluster probe {resource} there";
-            yield return $"if the host of {name} has been powered off or rebooted{FormatMissingSince(known, node)}, "
-                + $"`mbr node confirm-down {name}` ends the wait for it";
-        }
-
-        yield return $"if you are certain that {resource} is not running on {name}, "
-            + $"`mbr resource start {resource} --without {name}` skips that probe";
-        yield return $"if {resource} never runs on {name}, an `only:` list without {name} makes that probe unnecessary";
-    }
-
-    private static string FormatMissingSince(ResourceSnapshot known, NodeId node) => GetMissingSince(known, node) is { } time
-        ? string.Create(CultureInfo.InvariantCulture, $" since {time:yyyy-MM-dd HH:mm:ss} UTC")
-        : "";
 }

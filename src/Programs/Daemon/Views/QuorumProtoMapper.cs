@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using Membership.Configuration;
 using Membership.Daemon.Configuration;
+using Membership.Daemon.Outlooks;
 using Membership.KeeperContract;
 using Membership.Links;
 using Membership.Quorum;
@@ -26,7 +27,7 @@ internal sealed class QuorumProtoMapper(
             Votes = state.Votes,
             VotesNeeded = state.Needed,
             VotesExpected = state.Expected,
-            Reason = FormatReason(state),
+            Reason = Format(state.Explanation),
             Mode = FormatMode(settings.Mode),
             View = entry.View is null ? null : protoViews.ToProto(entry.View),
             Members = { state.Members.Select(ToProtoMember) },
@@ -39,8 +40,20 @@ internal sealed class QuorumProtoMapper(
             RulesAwait = { state.NodesBlockingUpgrade.Select(static node => (uint)node.Value) },
         };
         if (settings.Witness is { } witnessSettings) quorum.Witness = GetWitnessState(witnessSettings, state);
+        if (!state.IsQuorate) quorum.Outlook = GetOutlook(state, new Instant(Stopwatch.GetTimestamp() - entry.ClockOrigin));
         if (state.Lease is { } lease) AddLeaseTimes(quorum, lease, entry.ClockOrigin);
         return quorum;
+    }
+
+    /// <summary>Returns how a partition gets quorum.</summary>
+    /// <param name="state">The quorum state of this node.</param>
+    /// <param name="now">The current time on the ring's clock.</param>
+    public Proto.Outlook GetOutlook(QuorumState state, Instant now)
+    {
+        var votesBy = witness?.Invoke() is { Connected: true } session
+            ? now + TimeSpan.FromMilliseconds(session.VotesInMs)
+            : (Instant?)null;
+        return new OutlookMapper(GetDisplayName, now).ToProto(QuorumOutlook.Find(state, votesBy, now));
     }
 
     private static void AddLeaseTimes(Proto.Quorum quorum, QuorumLease lease, long origin)
@@ -61,16 +74,6 @@ internal sealed class QuorumProtoMapper(
     }
 
     private const long NanosecondsPerMillisecond = 1_000_000;
-
-    /// <summary>
-    /// Formats the quorum reason with node names. Appends the operator command for cases that only an operator can resolve.
-    /// </summary>
-    public string FormatReason(QuorumState state)
-    {
-        var reason = Format(state.Explanation);
-        return state.IsQuorate || (state.Conditions & (QuorumConditions.NoRecord | QuorumConditions.WaitingForAll)) == 0 ? reason
-            : $"{reason}. Start the missing nodes. Only if you are certain that they are down, run: mbr quorum cancel-wait-for-all";
-    }
 
     /// <summary>Formats a message with node names, as one bounded line, because it may quote program output from any node.</summary>
     public string Format(NodeText message) => Format(message, configuration.NameOf);

@@ -56,7 +56,7 @@ internal sealed class StatusResponseBuilder(DaemonIdentity identity, ViewProtoMa
             Votes = quorum?.Votes ?? 0,
             VotesNeeded = quorum?.Needed ?? 0,
             VotesExpected = quorum?.Expected ?? 0,
-            QuorumReason = quorum is null ? "the ring thread has not responded yet" : protoQuorum.FormatReason(quorum),
+            QuorumReason = quorum is null ? "the ring thread has not responded yet" : protoQuorum.Format(quorum.Explanation),
             RingState = snapshot is null || !isFresh ? Stalled : snapshot.State.ToString().ToLowerInvariant(),
             FaultInjection = identity.AllowFaultInjection,
             UptimeMs = now.Nanoseconds / 1_000_000,

@@ -153,12 +153,14 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceHistory resourceStat
         var prediction = forecast?.After(members, state, scenario.Operations, file?.Configuration.Resources, withoutCarrier);
         response.NextFailure = NextFailureForecaster.ComputeForecastText(
             state, simulatedInput, prediction?.Next, nodeId => file?.Configuration.FindNode(nodeId)?.Name ?? NameOf(nodeId),
-            simulatedInput.IsWitnessGranted, []);
+            simulatedInput.IsWitnessGranted, [],
+            NextFailureForecaster.DescribeOutages(from each in prediction?.State.Resources ?? [] where each.IsOut select each.Spec.Name));
         if (prediction?.State is not { } after) return response;
         after = pauses.RestoreKeptResources(known.State, after);
         if (pauses.DescribeKills(known.State, node.CurrentConfiguration.Value) is { } kills) response.Notes.Add(kills);
         if (pauses.Paused.Count > 0) response.NextFailure = "";   // it was computed without the nodes that return
         response.Resources = _resources.ToProto(known with { State = after });
+        foreach (var shown in response.Resources.Resources) shown.Outlook = null;   // a forecast has no clock
         foreach (var shown in response.Resources.Nodes) shown.Present = members.Any(member => member.Value == shown.Node);
         var fenced = prediction.Value.Next.Fenced
             .Where(fencing => !pauses.Returning.Contains(fencing.Node))

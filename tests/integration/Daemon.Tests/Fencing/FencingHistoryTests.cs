@@ -118,7 +118,7 @@ public sealed class FencingHistoryTests : IDisposable
 
     private static readonly ResourceStatus Db = new(
         new ResourceSpec("db", "systemd", "{}") { Exclusive = true }, ResourceState.Blocked, null, null, "", 1, false, false, null, [], [],
-        new NodeId(2), true);
+        new NodeId(2), new Quorum.Outlook.Needs(Quorum.Remedy.BringBack(new NodeId(2))));
 
     private static NodeFencingState MissingNode() => new(new NodeId(2), []);
 

@@ -227,7 +227,7 @@ public sealed class HistoryEntryBuilderTests
         var resource = new ResourceStatus(
             new ResourceSpec(name, "process", attributes), state, where, where, reason ?? "", 1, false, false, null,
             failures is { } failed ? [KeyValuePair.Create(new NodeId(failed.Node), new ResourceFailure(1, 1, failed.Reason))] : [], [],
-            null, needsOperator);
+            null, needsOperator ? new Quorum.Outlook.Needs(new Quorum.Remedy(default)) : Quorum.Outlook.Serving.Plain);
         RecordLines(_builder.CreateEntries(
             FailoverState.Unknown with
             {

@@ -176,7 +176,8 @@ public sealed class OutageHistoryTests
         var n3 = new NodeId(3);
         var configuration = new CurrentConfiguration(new ProblemFactsBuilder(3).Facts.Configuration);
         var web = new Failover.ResourceStatus(
-            new("web", "process", "{}"), Failover.ResourceState.Running, n3, n3, "", 1, false, false, null, [], [], null, false);
+            new("web", "process", "{}"), Failover.ResourceState.Running, n3, n3, "", 1, false, false, null, [], [], null,
+            Quorum.Outlook.Serving.Plain);
         (NodeId Sender, Operation.Ended Report)[] ends =
             [(n3, new("web", 1, HasFailed: false, LeaseEnded: true, "stopped on request"))];
         var causes = new OutageCauseFinder(

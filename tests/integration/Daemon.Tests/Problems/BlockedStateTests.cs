@@ -1,5 +1,5 @@
 using System.Globalization;
-using System.Text.RegularExpressions;
+using Membership.Daemon.Outlooks;
 using Membership.Daemon.Problems;
 using Membership.Failover;
 using Membership.Failover.Tests;
@@ -9,7 +9,7 @@ using Membership.Requests;
 namespace Membership.Daemon.Tests.Problems;
 
 /// <summary>Enters each blocked state with the real resource table, and leaves it by doing only what the status advises.</summary>
-public sealed partial class BlockedStateTests
+public sealed class BlockedStateTests
 {
     public static TheoryData<string> Names => [.. BlockedStates.All.Keys];
 
@@ -24,9 +24,10 @@ public sealed partial class BlockedStateTests
         state.Enter(lab);
         lab.Settle();
         Assert.Equal(state.Code, lab.StatusOf("db").Code);
-        var problem = Assert.IsType<Problem>(FindProblem(lab));
+        var outlook = FindProblem(lab)?.Outlook ?? FindOutlook(lab);
+        Assert.Equal(state.Advice, string.Join(' ', outlook.Remedies.Select(static each => each.Code).Prepend(outlook.Step)).Trim());
 
-        Follow(lab, state, problem);
+        Follow(lab, state, outlook);
         lab.RunForSeconds(15);
 
         Assert.Null(FindProblem(lab));
@@ -52,33 +53,39 @@ public sealed partial class BlockedStateTests
         Assert.Empty(waits.Except(others).Except(BlockedStates.All.Values.Select(static state => state.Code)));
     }
 
-    private static Problem? FindProblem(FailoverTestCluster lab)
+    private static ProblemFacts CollectFacts(FailoverTestCluster lab)
     {
         var node = lab.Nodes.First(static node => node.PartitionMembers.Length > 0 && node.Failover.State.IsPrimary);
-        var facts = new ProblemFactsBuilder(lab.Nodes.Count)
+        return new ProblemFactsBuilder(lab.Nodes.Count)
         {
             Resources = node.Failover.State,
+            ResourceTime = lab.Now,
             Quorum = lab.CreateQuorumState(node, node.View),
         }.Facts;
-        return ResourceProblems.Detect(facts)
-            .Where(static problem => problem.Subject == "db" && problem.Kind != ProblemKind.ResourceFailures)
-            .MaxBy(static problem => problem.Level);
     }
 
-    private static void Follow(FailoverTestCluster lab, BlockedState state, Problem problem)
-    {
-        if (state.Repair is var (words, repair))
-        {
-            Assert.Contains(words, problem.NextStep, StringComparison.Ordinal);
-            repair(lab);
-        }
+    private static Problem? FindProblem(FailoverTestCluster lab) => ProblemDetectors.DetectAll(CollectFacts(lab))
+        .Where(static problem =>
+            problem is { Subject: "db", Level: not V1.ProblemLevel.Note } && problem.Kind != ProblemKind.ResourceFailures)
+        .MaxBy(static problem => problem.Level);
 
-        var commands = QuotedCommand().Matches(problem.NextStep).Select(static match => match.Groups[1].Value);
-        var command = commands.Prepend(problem.SuggestedCommand).FirstOrDefault(static each => each != "" && !each.StartsWith("mbr why"));
-        if (command is not null) Run(lab, command, problem.NodeToRunCommandOn);
-        else Assert.True(state.Repair is not null || problem.NextStep.Contains("The cluster will"), problem.NextStep);
-        Assert.True(state.Finish is null || command is null, command);
-        state.Finish?.Invoke(lab);
+    private static V1.Outlook FindOutlook(FailoverTestCluster lab)
+    {
+        var facts = CollectFacts(lab);
+        return new OutlookMapper(facts.NameOf, lab.Now, facts.Resources).ToProto(lab.StatusOf("db").Outlook);
+    }
+
+    /// <summary>
+    /// Does the manual work, or lets the cluster's step end, and otherwise runs the first command that changes something.
+    /// </summary>
+    private static void Follow(FailoverTestCluster lab, BlockedState state, V1.Outlook outlook)
+    {
+        (state.Repair ?? state.Finish)?.Invoke(lab);
+        var remedy = outlook.Remedies.FirstOrDefault(static each =>
+            each is { Code: not ("bring-back" or "repair-status-query"), Command.Length: > 0 } && !each.Command.StartsWith("mbr why")
+            && !each.Command.StartsWith("mbr resource show"));
+        if (remedy is not null && state.Finish is null && (state.Repair is null || remedy.Precondition == "" || remedy.Code == "release"))
+            Run(lab, remedy.Command, remedy.On);
     }
 
     private static void Run(FailoverTestCluster lab, string command, string host)
@@ -103,7 +110,4 @@ public sealed partial class BlockedStateTests
     }
 
     private static NodeId Id(string node) => new(ushort.Parse(node[1..], CultureInfo.InvariantCulture));
-
-    [GeneratedRegex("`(mbr [^`]+)`")]
-    private static partial Regex QuotedCommand();
 }

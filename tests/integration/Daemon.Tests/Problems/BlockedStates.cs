@@ -7,15 +7,16 @@ namespace Membership.Daemon.Tests.Problems;
 
 /// <summary>A way to block the resource <c>db</c>.</summary>
 /// <param name="Code">The reason code of the state.</param>
+/// <param name="Advice">The code of the cluster's step, if it acts by itself, and the codes of the remedies.</param>
 /// <param name="Resources">The configuration of three nodes.</param>
 /// <param name="Enter">Leads from a healthy cluster into the state.</param>
-internal sealed record BlockedState(string Code, string Resources, Action<FailoverTestCluster> Enter)
+internal sealed record BlockedState(string Code, string Advice, string Resources, Action<FailoverTestCluster> Enter)
 {
     /// <summary>The number of nodes. Each of two is quorate alone.</summary>
     public int NodeCount { get; init; } = 3;
 
-    /// <summary>Work outside the cluster, which the advice must ask for in these words.</summary>
-    public (string Words, Action<FailoverTestCluster> Do)? Repair { get; init; }
+    /// <summary>Work outside the cluster, which the first remedy asks for.</summary>
+    public Action<FailoverTestCluster>? Repair { get; init; }
 
     /// <summary>The operation in progress that ends the state, if the advice is to wait for one.</summary>
     public Action<FailoverTestCluster>? Finish { get; init; }
@@ -29,76 +30,88 @@ internal static class BlockedStates
 
     public static readonly Dictionary<string, BlockedState> All = new()
     {
-        ["all nodes in standby"] = new(ReasonCodes.NoEligibleNode, "db only=1", static lab => lab.SetStandby(1)),
-        ["failed everywhere"] = new(ReasonCodes.NoEligibleNode, "db only=1 restarts=0", static lab => lab[1].FailResource("db"))
+        ["all nodes in standby"] =
+            new(ReasonCodes.NoEligibleNode, "bring-online allow-another-node", "db only=1", static lab => lab.SetStandby(1)),
+        ["failed everywhere"] =
+            new(ReasonCodes.NoEligibleNode, "repair-resource", "db only=1 restarts=0", static lab => lab[1].FailResource("db"))
         {
-            Repair = ("clear the failures", static lab => lab[1].FailingResources.Clear()),
+            Repair = static lab => lab[1].FailingResources.Clear(),
         },
-        ["no room"] = new(ReasonCodes.NoEligibleNode, "db needs=4/4,2,2", static lab => Lose(lab, 1))
+        ["no room"] = new(ReasonCodes.NoEligibleNode, "bring-back make-room", "db needs=4/4,2,2", static lab => Lose(lab, 1))
         {
-            Repair = ("Bring an absent node back", Heal),
+            Repair = Heal,
         },
-        ["its only node is absent"] = new(ReasonCodes.NoEligibleNode, "db only=1", static lab => Lose(lab, 1))
+        ["its only node is absent"] =
+            new(ReasonCodes.NoEligibleNode, "bring-back allow-another-node", "db only=1", static lab => Lose(lab, 1))
         {
-            Repair = ("Bring n1 back", Heal),
+            Repair = Heal,
         },
-        ["apart"] = new(ReasonCodes.NoEligibleNode, "web only=1; db only=1,2 apart=web", static lab => lab.SetStandby(2)),
-        ["leader is stopped"] = new(ReasonCodes.LeaderNotPlaced, OnMount, static lab => lab.ActOnResource("data", ResourceAction.Stop)),
-        ["follower failed"] = new(ReasonCodes.CannotFollow, "ip; db with=ip alone restarts=0", static lab => lab[1].FailResource("db"))
+        ["apart"] = new(ReasonCodes.NoEligibleNode, "bring-online allow-another-node", "web only=1; db only=1,2 apart=web", static lab =>
+            lab.SetStandby(2)),
+        ["leader is stopped"] =
+            new(ReasonCodes.LeaderNotPlaced, "start-resource", OnMount, static lab => lab.ActOnResource("data", ResourceAction.Stop)),
+        ["follower failed"] =
+            new(ReasonCodes.CannotFollow, "repair-resource", "ip; db with=ip alone restarts=0", static lab => lab[1].FailResource("db"))
         {
-            Repair = ("clear the failures", static lab => lab[1].FailingResources.Clear()),
+            Repair = static lab => lab[1].FailingResources.Clear(),
         },
-        ["leases"] = new(ReasonCodes.LeasesNotExpired, "db prefer=1", static lab => lab.FormViews([2, 3], [1])),
-        ["owner is lost"] = new(ReasonCodes.LostGrant, Db, static lab => Lose(lab, 1)),
-        ["peer may have acted"] = new(ReasonCodes.MayHaveActed, "db prefer=1", static lab => Lose(lab, 1)) { NodeCount = 2 },
-        ["copy started by hand"] = new(ReasonCodes.Unmanaged, Db, StartTwoCopiesByHand)
+        ["leases"] = new(ReasonCodes.LeasesNotExpired, "leases", "db prefer=1", static lab => lab.FormViews([2, 3], [1])),
+        ["owner is lost"] = new(ReasonCodes.LostGrant, "bring-back confirm-down", Db, static lab => Lose(lab, 1)),
+        ["peer may have acted"] =
+            new(ReasonCodes.MayHaveActed, "bring-back confirm-down", "db prefer=1", static lab => Lose(lab, 1)) { NodeCount = 2 },
+        ["copy started by hand"] = new(ReasonCodes.Unmanaged, "stop-unmanaged stop-unmanaged", Db, StartTwoCopiesByHand)
         {
-            Repair = ("Stop it on", static lab => lab[3].StopByHand("db")),
+            Repair = static lab => lab[3].StopByHand("db"),
         },
-        ["probe hangs"] = new(ReasonCodes.NotProbed, "", static lab => AddWithHangingProbe(lab, Db)),
-        ["absent node is not probed"] = new(ReasonCodes.NotProbed, "", static lab => Then(() => Lose(lab, 3), lab, Db)),
+        ["probe hangs"] =
+            new(ReasonCodes.NotProbed, "repair-status-query skip-probe", "", static lab => AddWithHangingProbe(lab, Db)),
+        ["absent node is not probed"] =
+            new(ReasonCodes.NotProbed, "bring-back skip-probe confirm-down", "", static lab => Then(() => Lose(lab, 3), lab, Db)),
         ["predecessor does not stop"] = new(
-            ReasonCodes.PredecessorActive, "old exclusive prefer=1", static lab => FailStop(lab, "old", () => lab.ReloadResources(Db))),
-        ["predecessor is pinned"] = new(ReasonCodes.PredecessorActive, "old exclusive device=/dev/a:/a; web with=old", ReplaceUnderHold),
-        ["disk under two names"] = new(ReasonCodes.ClaimTaken, "", MountOneDiskTwice)
+            ReasonCodes.PredecessorActive, "repair-stop confirm-stopped", "old exclusive prefer=1", static lab =>
+                FailStop(lab, "old", () => lab.ReloadResources(Db))),
+        ["predecessor is pinned"] =
+            new(ReasonCodes.PredecessorActive, "release", "old exclusive device=/dev/a:/a; web with=old", ReplaceUnderHold),
+        ["disk under two names"] = new(ReasonCodes.ClaimTaken, "resolve-conflict", "", MountOneDiskTwice)
         {
-            Repair = ("remove one", static lab => lab.ReloadResources("db exclusive device=/dev/b:/b")),
+            Repair = static lab => lab.ReloadResources("db exclusive device=/dev/b:/b"),
         },
-        ["keeper is starting"] = new(ReasonCodes.KeeperStarting, "", RestartWithoutKeeper)
+        ["keeper is starting"] = new(ReasonCodes.KeeperStarting, "keeper restart-keeper", "", RestartWithoutKeeper)
         {
             Finish = static lab => lab[1].SendKeeperReport(),
         },
-        ["keeper is silent"] = new(ReasonCodes.KeeperSilent, Db, static lab => lab[1].TimeOutKeeper()),
-        ["leader is starting"] = new(ReasonCodes.AwaitsLeader, "", static lab => AddWithSlowStart(lab, "ip prefer=1; db with=ip", "ip"))
+        ["keeper is silent"] = new(ReasonCodes.KeeperSilent, "restart-keeper", Db, static lab => lab[1].TimeOutKeeper()),
+        ["leader is starting"] =
+            new(ReasonCodes.AwaitsLeader, "start", "", static lab => AddWithSlowStart(lab, "ip prefer=1; db with=ip", "ip"))
         {
             Finish = static lab => lab[1].ReportResourceRecovered("ip"),
         },
-        ["dependency is stopped"] = new(ReasonCodes.AwaitsDependency, "dns", static lab => Stop(lab, "dns", "dns; db after=dns")),
-        ["dependency is held"] = new(ReasonCodes.AwaitsDependency, "dns only=1", HoldDependencyBeforeItStarts),
+        ["dependency is stopped"] =
+            new(ReasonCodes.AwaitsDependency, "start-resource", "dns", static lab => Stop(lab, "dns", "dns; db after=dns")),
+        ["dependency is held"] = new(ReasonCodes.AwaitsDependency, "release", "dns only=1", HoldDependencyBeforeItStarts),
         ["copy is starting"] = new(
-            ReasonCodes.AwaitsCopy, "", static lab => AddWithSlowStart(lab, "share copies=1; db with_copy=share", "share@n1"))
+            ReasonCodes.AwaitsCopy, "start", "", static lab => AddWithSlowStart(lab, "share copies=1; db with_copy=share", "share@n1"))
         {
             Finish = static lab => lab[1].ReportResourceRecovered("share@n1"),
         },
         ["rival does not leave"] = new(
-            ReasonCodes.AwaitsSeparation, "web prefer=1",
+            ReasonCodes.AwaitsSeparation, "repair-stop confirm-stopped", "web prefer=1",
             static lab => FailStop(lab, "web", () => lab.ReloadResources("db only=1; web only=2 apart=db"))),
         ["room is not freed yet"] = new(
-            ReasonCodes.AwaitsCapacity, "web needs=4/4,4,4 prefer=1",
+            ReasonCodes.AwaitsCapacity, "stop", "web needs=4/4,4,4 prefer=1",
             static lab => Then(() => lab[1].ResourcesThatIgnoreStop.Add("web"), lab, "web needs=4/4,4,4 only=2; db needs=4/4,4,4 only=1"))
         {
             Finish = static lab => lab[1].FailResource("web"),
         },
-        ["stop fails"] = new(ReasonCodes.StopFailed, Db, static lab => FailStop(lab, "db", () => lab.SetStandby(1))),
-        ["pinned by a hold"] = new(ReasonCodes.KeptForHold, "db prefer=1; web with=db", StandbyUnderHold),
-        ["node of a hold is lost"] = new(ReasonCodes.NoEligibleNode, "db prefer=1; web with=db", LoseNodeOfHold)
-        {
-            Repair = ("The hold on web keeps its group on n1, which is absent", static lab => lab.RunForSeconds(1)),
-        },
-        ["stopped during a hold"] = new(ReasonCodes.HeldNotRunning, Db, static lab => DuringHold(lab, lab[1].StopByHand)),
-        ["sick during a hold"] = new(ReasonCodes.HeldCheckFails, Db, static lab => DuringHold(lab, lab[1].FailCheck)),
+        ["stop fails"] =
+            new(ReasonCodes.StopFailed, "repair-stop confirm-stopped", Db, static lab => FailStop(lab, "db", () => lab.SetStandby(1))),
+        ["pinned by a hold"] = new(ReasonCodes.KeptForHold, "release", "db prefer=1; web with=db", StandbyUnderHold),
+        ["node of a hold is lost"] = new(ReasonCodes.NoEligibleNode, "bring-back release", "db prefer=1; web with=db", LoseNodeOfHold),
+        ["stopped during a hold"] = new(ReasonCodes.HeldNotRunning, "release", Db, static lab => DuringHold(lab, lab[1].StopByHand)),
+        ["sick during a hold"] = new(ReasonCodes.HeldCheckFails, "release", Db, static lab => DuringHold(lab, lab[1].FailCheck)),
         ["new settings wait for a probe"] = new(
-            ReasonCodes.ChangeDeferred, Db, static lab => AddWithHangingProbe(lab, "db exclusive unit=other prefer=1")),
+            ReasonCodes.ChangeDeferred, "repair-status-query skip-probe", Db, static lab =>
+                AddWithHangingProbe(lab, "db exclusive unit=other prefer=1")),
     };
 
     private static void Lose(FailoverTestCluster lab, int node)

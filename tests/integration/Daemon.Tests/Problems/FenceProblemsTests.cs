@@ -186,23 +186,6 @@ public sealed class FenceProblemsTests
         Assert.Empty(DetectWithTimeout(10_000));
     }
 
-    [Fact]
-    public void Unconfirmed_power_off_asks_the_operator_to_check_the_host()
-    {
-        var web = ProblemFactsBuilder.CreateResourceStatus(
-            ResourceState.Blocked, null, "its power devices do not answer") with
-        { LostWith = Second, NeedsOperator = true };
-
-        var problem = Assert.Single(Detect(
-            ProblemFactsBuilder.CreateFailoverState(web) with
-            {
-                Fencing = [Machine(2, Capability(1)) with { IsAwaited = true, NeedsOperator = true }],
-            }, isMissing: true));
-
-        Assert.Equal("mbr node confirm-down n2", problem.SuggestedCommand);
-        Assert.StartsWith("Check the host of n2", problem.NextStep, StringComparison.Ordinal);
-    }
-
     private static IReadOnlyList<Problem> DetectWithFaultyDevice(MachineState machine, bool isMissing) =>
         new ProblemFactsBuilder(3) { Resources = ProblemFactsBuilder.CreateFailoverState() with { Fencing = [machine] } }
             .DetectProblems(facts => facts with

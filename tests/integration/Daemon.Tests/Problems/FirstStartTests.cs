@@ -21,8 +21,9 @@ public sealed class FirstStartTests
                 "n3 has not joined the cluster yet."],
             cluster.DetectProblems().Select(static problem => problem.Text));
         Assert.StartsWith(
-            "first start (no saved cluster state): waiting for all nodes, 2 of 3 present; node n3 is missing. Start the missing nodes.",
-            cluster.Facts.Formatter.FormatReason(quorum), StringComparison.Ordinal);
+            "first start (no saved cluster state): waiting for all nodes, 2 of 3 present; node n3 is missing",
+            cluster.Facts.Formatter.Format(quorum.Explanation), StringComparison.Ordinal);
+        Assert.Equal(["bring-back", "cancel-wait-for-all"], cluster.DetectProblems()[0].Outlook!.Remedies.Select(static each => each.Code));
         Assert.Equal("", cluster.Facts.Formatter.DescribePendingUpgrade(quorum));
     }
 

@@ -211,9 +211,7 @@ public sealed class ProblemDetectorsTests
             ("systemctl unmask web.service && mbr resource clear web", "n2"), (masked.SuggestedCommand, masked.NodeToRunCommandOn));
         Assert.Equal("mbr resource clear web", Detect("the signal is masked").SuggestedCommand);
         Assert.Equal(("mbr resource clear web", ""), (Detect("exit code 1").SuggestedCommand, Detect("exit code 1").NodeToRunCommandOn));
-        Assert.Contains(
-            "Find the cause in the journal on n2: journalctl -n 20 -u web.service.", Detect("exit code 1").NextStep,
-            StringComparison.Ordinal);
+        Assert.Contains("`journalctl -n 20 -u web.service` shows on n2", Detect("exit code 1").NextStep, StringComparison.Ordinal);
     }
 
     [Fact]

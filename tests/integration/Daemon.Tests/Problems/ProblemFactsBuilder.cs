@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Text;
 using Membership.Configuration;
 using Membership.Daemon.Configuration;
@@ -62,12 +63,17 @@ internal sealed class ProblemFactsBuilder
 
     public FailoverState? Resources { get; set; }
 
+    /// <summary>The current time on the clock of <see cref="Resources"/>.</summary>
+    public Instant ResourceTime { get; init; } = Now;
+
     /// <summary>The quorum state. It does not follow changes to the nodes.</summary>
     public QuorumState Quorum { get; set; } = new(null, true, 3, 2, 3, "", [], 1, false, false, default);
 
     public ProblemFacts Facts => new(
         _configuration, _configuration.Nodes[_self], Ring, IsFresh: true, Quorum,
-        Resources is null ? null : new ResourceSnapshot(Resources, 1, 0),
+        Resources is null
+            ? null
+            : new ResourceSnapshot(Resources, 1, 0) { ClockOrigin = Stopwatch.GetTimestamp() - ResourceTime.Nanoseconds },
         ProcessMetricsSnapshot.Capture(new DaemonCounters(TimeProvider.System), "k", "/"),
         new QuorumProtoMapper(_current, new ViewProtoMapper(_current)));
 
@@ -127,7 +133,22 @@ internal sealed class ProblemFactsBuilder
         [
             .. failures.Select(
                 static failure => KeyValuePair.Create(NodeIdAt(failure.Node - 1), new ResourceFailure(1, failure.Count, failure.Reason))),
-        ], [], null, false);
+        ], [], null, state switch
+        {
+            ResourceState.Running => Outlook.Serving.Plain,
+            ResourceState.Stopped or ResourceState.Backup => new Outlook.Idle(),
+            ResourceState.Failed => new Outlook.Needs(
+                new Remedy(RemedyKind.RepairResource, NodeIdAt(failures.Select(static each => each.Node).LastOrDefault(1) - 1), "web")),
+            _ => Within(state switch
+            {
+                ResourceState.Starting => WaitStep.Start,
+                ResourceState.Stopping => WaitStep.Stop,
+                _ => WaitStep.Leases,
+            }),
+        });
+
+    /// <summary>Returns a step of web on n1 that ends in a minute.</summary>
+    public static Outlook Within(WaitStep step) => new Outlook.Until(new Wait(step, NodeIdAt(0), "web"), Now + TimeSpan.FromMinutes(1));
 
     public static FailoverState CreateFailoverState(params ResourceStatus[] resources) =>
         new(true, true, new LogPosition(1, 1), resources, [], [], [], []);

@@ -2,6 +2,7 @@ using Membership.Daemon.Problems;
 using Membership.Failover;
 using Membership.KeeperContract;
 using Membership.Links;
+using Membership.Quorum;
 using Microsoft.Extensions.Time.Testing;
 using static Membership.Daemon.Tests.Problems.ProblemFactsBuilder;
 using ProblemLevel = Membership.V1.ProblemLevel;
@@ -97,27 +98,12 @@ public sealed class ResourceProblemsTests
     [Fact]
     public void Wait_for_the_probe_of_a_member_is_listed_after_a_delay_for_the_resource_and_its_follower()
     {
-        var leader = CreateResourceStatus(ResourceState.Blocked, null) with { Code = ReasonCodes.NotProbed, AwaitedProbes = [N2] };
+        var leader =
+            CreateResourceStatus(ResourceState.Blocked, null) with { Code = ReasonCodes.NotProbed, Outlook = Within(WaitStep.Probe) };
         var ip = new ResourceSpec("ip", "ip", "{}") { With = "web" };
         var follower = leader with { Spec = ip, Code = ReasonCodes.AwaitsLeader, RootCause = "web" };
 
         Assert.Equal([true, true], Detect(leader, follower).Select(static problem => problem.ListedAfter > TimeSpan.Zero));
-    }
-
-    [Fact]
-    public void Wait_for_the_probe_of_an_absent_node_is_listed_at_once_with_the_way_out()
-    {
-        var blocked = CreateResourceStatus(ResourceState.Blocked, null) with
-        {
-            Code = ReasonCodes.NotProbed,
-            AwaitedProbes = [N3],
-            NeedsOperator = true,
-        };
-
-        var problem = Assert.Single(Detect(blocked));
-
-        Assert.Equal(("resource-down:web", TimeSpan.Zero), (problem.Id, problem.ListedAfter));
-        Assert.Contains("`mbr resource start web --without n3`", problem.NextStep, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -132,17 +118,6 @@ public sealed class ResourceProblemsTests
         Assert.Equal("resource-held:web", Assert.Single(Detect(running with { IsHeld = true })).Id);
     }
 
-    [Fact]
-    public void Node_that_left_cleanly_is_to_be_started_instead_of_confirmed_down()
-    {
-        var blocked = CreateResourceStatus(ResourceState.Blocked, null) with { LostWith = N3, NeedsOperator = true };
-        var builder = new ProblemFactsBuilder(3) { Resources = CreateFailoverState(blocked) with { LeftCleanly = [N3] } };
-
-        var problem = Assert.Single(ResourceProblems.Detect(builder.Facts));
-
-        Assert.Equal(("systemctl start membershipd", "n3"), (problem.SuggestedCommand, problem.NodeToRunCommandOn));
-    }
-
     [Theory]
     [InlineData(true, true, true)]
     [InlineData(true, false, false)]
@@ -154,7 +129,7 @@ public sealed class ResourceProblemsTests
         NodeFencingState owner = new(N2, hasDevice ? [KeyValuePair.Create(N3, new FenceCapability(N2, true, true, ""))] : []);
         var state = CreateFailoverState(stopping with { Spec = spec }) with { Fencing = [owner] };
 
-        var advice = Assert.Single(ResourceProblems.Detect(new ProblemFactsBuilder(3) { Resources = state }.Facts)).NextStep;
+        var advice = Assert.Single(OutageProblems.Detect(new ProblemFactsBuilder(3) { Resources = state }.Facts)).Text;
 
         Assert.Equal(isAnnounced, advice.Contains("n2 may be fenced. A hold on web prevents that.", StringComparison.Ordinal));
     }
@@ -172,7 +147,7 @@ public sealed class ResourceProblemsTests
         registry.Hide(group.Id, TimeSpan.FromHours(1));
 
         Assert.Equal(["resource-down:web", "resource-down:ip"], group.MergedIds);
-        Assert.EndsWith("it exited. This also blocks ip.", group.Text, StringComparison.Ordinal);
+        Assert.EndsWith("it exited. This also affects ip.", group.Text, StringComparison.Ordinal);
         Assert.Equal("other", Assert.Single(registry.Problems, static problem => problem.HiddenMs == 0).About);
     }
 
@@ -184,9 +159,12 @@ public sealed class ResourceProblemsTests
         var problem = Assert.Single(Detect(web with { Spec = new("web", "systemd", """{"unit":"web.service"}""") }));
 
         Assert.EndsWith("Last error on n2: no memory on NUMA node 1.", problem.Text, StringComparison.Ordinal);
-        Assert.Contains("the journal on n2", problem.NextStep, StringComparison.Ordinal);
+        Assert.Contains("-u web.service` shows on n2", problem.NextStep, StringComparison.Ordinal);
     }
 
     private static List<Problem> Detect(params ResourceStatus[] resources) =>
-        [.. ResourceProblems.Detect(new ProblemFactsBuilder(3) { Resources = CreateFailoverState(resources) }.Facts)];
+    [
+        .. new ProblemFactsBuilder(3) { Resources = CreateFailoverState(resources) }.DetectProblems()
+            .Where(static problem => problem.Kind != ProblemKind.FencingNotConfigured).OrderBy(static problem => problem.Level),
+    ];
 }

@@ -53,7 +53,8 @@ public sealed class ProbeImpactTests
     private static FailoverState CreateState(string resource) => FailoverState.Unknown with
     {
         IsPrimary = true,
-        Resources = [new(Read(resource).Resources[0], ResourceState.Running, null, null, "", 1, false, false, null, [], [], null, false)],
+        Resources = [new(Read(resource)
+            .Resources[0], ResourceState.Running, null, null, "", 1, false, false, null, [], [], null, Quorum.Outlook.Serving.Plain)],
     };
 
     private static ClusterConfiguration Read(string resource)

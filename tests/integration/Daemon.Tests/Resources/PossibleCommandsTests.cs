@@ -33,5 +33,5 @@ public sealed class PossibleCommandsTests
     }
 
     private static ResourceStatus CreateRunning(ResourceSpec spec, NodeId owner) =>
-        new(spec, ResourceState.Running, owner, owner, "", 1, false, false, null, [], [], null, false);
+        new(spec, ResourceState.Running, owner, owner, "", 1, false, false, null, [], [], null, Quorum.Outlook.Serving.Plain);
 }

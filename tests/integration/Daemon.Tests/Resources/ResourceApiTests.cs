@@ -36,7 +36,8 @@ public sealed class ResourceApiTests
         quorumStates.Add(new QuorumState(null, false, 2, 2, 2, "", [], 1, false, false, default), 0, 0);
         var owner = new NodeId(1);
         var web = new ResourceStatus(
-            new ResourceSpec("web", "process", "{}"), ResourceState.Running, owner, owner, "", 1, false, false, null, [], [], null, false);
+            new ResourceSpec("web", "process", "{}"), ResourceState.Running, owner, owner, "", 1, false, false, null, [], [], null,
+            Quorum.Outlook.Serving.Plain);
         var states = new ResourceHistory();
         states.Add(FailoverState.Unknown with { IsPrimary = false, Position = new LogPosition(1, 1), Resources = [web] }, 0);
         var quorumText = new QuorumProtoMapper(current, new ViewProtoMapper(current));

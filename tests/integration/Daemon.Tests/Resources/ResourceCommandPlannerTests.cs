@@ -103,7 +103,7 @@ public sealed class ResourceCommandPlannerTests
 
     private static ResourceStatus CreateRunning(string name, string? with, ulong startNumber) => new(
         new ResourceSpec(name, "process", "{}") { With = with }, ResourceState.Running, Owner, Owner, "", startNumber, false, false, null,
-        [], [], null, false);
+        [], [], null, Quorum.Outlook.Serving.Plain);
 
     private static string JoinNames(IEnumerable<ResourceStatus> resources) =>
         string.Join(' ', resources.Select(static resource => resource.Spec.Name));

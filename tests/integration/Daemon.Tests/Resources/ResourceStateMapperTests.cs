@@ -24,7 +24,8 @@ public sealed class ResourceStateMapperTests
     public void Nodes_with_a_different_resources_section_or_without_a_keeper_are_flagged()
     {
         var web = new ResourceStatus(
-            new ResourceSpec("web", "process", "{}"), ResourceState.Stopped, null, null, "", 1, false, false, null, [], [], null, false);
+            new ResourceSpec("web", "process", "{}"), ResourceState.Stopped, null, null, "", 1, false, false, null, [], [], null,
+            Quorum.Outlook.Serving.Plain);
 
         var table = CreateMapper().ToProto(new ResourceSnapshot(PrimaryState with { Resources = [web] }, 1, 0));
 
@@ -46,7 +47,8 @@ public sealed class ResourceStateMapperTests
     public void Resource_message_includes_preferred_nodes_and_colocation()
     {
         var spec = new ResourceSpec("web", "process", "{}") { Prefer = [new NodeId(2), new NodeId(1)], With = "web-ip" };
-        var web = new ResourceStatus(spec, ResourceState.Stopped, null, null, "", 1, false, false, null, [], [], null, false);
+        var web = new ResourceStatus(
+            spec, ResourceState.Stopped, null, null, "", 1, false, false, null, [], [], null, Quorum.Outlook.Serving.Plain);
 
         var message = CreateMapper().ToProto(web);
 
@@ -72,7 +74,9 @@ public sealed class ResourceStateMapperTests
     [Fact]
     public void Explanation_of_a_missing_probe_has_codes_and_lists_the_ways_out()
     {
-        var db = CreateStatus(ResourceState.Blocked) with { Code = ReasonCodes.NotProbed, AwaitedProbes = [new NodeId(3)] };
+        var (n3, skip) = (new NodeId(3), new Quorum.Remedy(Quorum.RemedyKind.SkipProbe, new NodeId(3), "db"));
+        var outlook = new Quorum.Outlook.Needs([skip, .. Quorum.Remedy.BringBack(n3)]);
+        var db = CreateStatus(ResourceState.Blocked) with { Code = ReasonCodes.NotProbed, AwaitedProbes = [n3], Outlook = outlook };
         var state = FailoverState.Unknown with { IsPrimary = true, Resources = [db], LeftCleanly = [new NodeId(3)] };
         var snapshot = new ResourceSnapshot(state, 1, 0);
 
@@ -83,7 +87,7 @@ public sealed class ResourceStateMapperTests
         Assert.Equal("absent", explanation.Nodes[^1].Code);
         Assert.Contains("was stopped cleanly", explanation.Nodes[^1].Reason, StringComparison.Ordinal);
         Assert.All(
-            ["bringing n3 back", "`mbr node confirm-down n3`", "`mbr resource start db --without n3`", "`only:`"],
+            ["Bring n3 back", "`mbr resource start db --without n3`"],
             way => Assert.Single(explanation.Changes, change => change.Contains(way, StringComparison.Ordinal)));
         Assert.Equal([false, false, true], CreateMapper().ToProto(snapshot).Nodes.Select(static node => node.LeftCleanly));
     }
@@ -125,7 +129,8 @@ public sealed class ResourceStateMapperTests
     }
 
     private static ResourceStatus CreateStatus(ResourceState state) =>
-        new(new ResourceSpec("db", "systemd", "{}"), state, null, null, "", 1, false, false, null, [], [], null, false);
+        new(new ResourceSpec("db", "systemd", "{}"), state, null, null, "", 1, false, false, null, [], [], null,
+            Quorum.Outlook.Serving.Plain);
 
     private static ResourceStateMapper CreateMapper()
     {

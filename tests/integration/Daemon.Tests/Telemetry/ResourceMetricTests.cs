@@ -94,7 +94,8 @@ public sealed class ResourceMetricTests
     {
         var node = owner is { } id ? new NodeId(id) : (NodeId?)null;
         var web = new ResourceStatus(
-            new ResourceSpec("web", "process", "{}"), ResourceState.Running, node, node, "", 1, false, false, null, [], [], null, false);
+            new ResourceSpec("web", "process", "{}"), ResourceState.Running, node, node, "", 1, false, false, null, [], [], null,
+            Quorum.Outlook.Serving.Plain);
         return FailoverState.Unknown with { IsPrimary = true, Resources = [web] };
     }
 

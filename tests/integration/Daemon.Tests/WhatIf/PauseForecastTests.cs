@@ -72,7 +72,8 @@ public sealed class PauseForecastTests
         Resources =
         [
             .. ResourceSpecParser.Parse(resources).Select(spec => new ResourceStatus(
-                spec, ResourceState.Running, getOwner(spec.Name), null, "", 1, false, false, null, [], [], null, false)),
+                spec, ResourceState.Running, getOwner(spec.Name), null, "", 1, false, false, null, [], [], null,
+                Quorum.Outlook.Serving.Plain)),
         ],
     };
 

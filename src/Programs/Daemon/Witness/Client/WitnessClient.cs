@@ -74,6 +74,9 @@ internal sealed class WitnessClient(
             LeaseMs = Math.Max(0, (long)remaining.TotalMilliseconds),
             Reason = seen.Reason,
             Outdated = seen.IsWitnessOutdated,
+            VotesInMs = seen.IsConnected && remaining <= TimeSpan.Zero
+                ? Math.Max(0, (long)(seen.VotesBy - SuspendAwareClock.Now).TotalMilliseconds)
+                : 0,
         };
     }
 
@@ -254,7 +257,8 @@ internal sealed class WitnessClient(
             ref _snapshot,
             new Snapshot(
                 _lease.IsConnected, _lease.CurrentResponse, reason, now + _lease.GetRemainingTime(now),
-                _lease is { IsConnected: true, IsWitnessOutdated: true }));
+                _lease is { IsConnected: true, IsWitnessOutdated: true })
+            { VotesBy = now + _lease.GetTimeToVote(now) });
         // Also after each renewal, because the ring thread expires the grant itself.
         if (_publishedResponse != (_lease.CurrentResponse, _lease.ExpiresAt))
         {
@@ -391,7 +395,10 @@ internal sealed class WitnessClient(
         _ => "not decided",
     };
 
-    private sealed record Snapshot(bool IsConnected, WitnessResponse? Response, string Reason, Instant Until, bool IsWitnessOutdated);
+    private sealed record Snapshot(bool IsConnected, WitnessResponse? Response, string Reason, Instant Until, bool IsWitnessOutdated)
+    {
+        public Instant VotesBy { get; init; }
+    }
 
     [SuppressMessage(
         "Design", "CA1001", Justification = "Without a timer there is nothing to free, and late answers may still look at the token.")]

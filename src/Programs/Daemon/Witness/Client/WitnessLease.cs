@@ -35,6 +35,7 @@ internal sealed class WitnessLease(WitnessSessionHello hello, IReadOnlyDictionar
     private WitnessSessionHello _hello = hello;
     private IReadOnlyDictionary<ushort, ulong> _configuredVotes = configuredVotes;
     private ViewObservation? _observation;
+    private (RingId Ring, Instant At)? _firstReport;   // of this ring, in this session
     private Instant _lastReportAt;
     private Instant _lastResponseAt;
     private Instant _expiresAt;
@@ -84,6 +85,14 @@ internal sealed class WitnessLease(WitnessSessionHello hello, IReadOnlyDictionar
     public TimeSpan GetRemainingTime(Instant now) =>
         CurrentResponse is { IsGranted: true } && _expiresAt > now ? _expiresAt - now : TimeSpan.Zero;
 
+    /// <summary>
+    /// Returns the time within which the witness votes for this ring, unless it refuses. It first waits for missing reports, and for the
+    /// end of an earlier grant.
+    /// </summary>
+    public TimeSpan GetTimeToVote(Instant now) =>
+        (_firstReport is { } first && first.Ring == Ring ? first.At : now) + WitnessClusterState.GetVoteWithholdTime(_hello)
+        + _hello.FailureDetectionTime - now;
+
     /// <summary>Returns true if the witness has not responded for a full lease in this session, so the client should reconnect.</summary>
     public bool IsWitnessUnresponsive(Instant now) => _hasSession && now - _lastResponseAt >= _hello.Lease;
 
@@ -91,6 +100,7 @@ internal sealed class WitnessLease(WitnessSessionHello hello, IReadOnlyDictionar
     public void BeginSession(Instant now)
     {
         _unansweredReports.Clear();
+        _firstReport = null;
         // A restarted witness may have lost its disk.
         (_lastReportNumber, _lastResponseAt, _hasSession, _isReportDue, IsConnected, VotingConfigurationNumber) =
             (0, now, true, true, false, 0);
@@ -146,6 +156,7 @@ internal sealed class WitnessLease(WitnessSessionHello hello, IReadOnlyDictionar
         var interval = isUrgent && _unansweredReports.Count < UnansweredPromiseRequestsMax ? PromiseRequestSpacing : _hello.Lease / 3;
         if (!_isReportDue && now - _lastReportAt < interval) return null;
         (_isReportDue, _lastReportAt, _reportedPromiseStamp, _reportedRank) = (false, now, _requestedPromiseStamp, rank);
+        if (_firstReport?.Ring != Ring) _firstReport = (Ring, now);
         _unansweredReports[++_lastReportNumber] = (now, Ring, wantsPromise ? _requestedPromiseStamp : null);
         if (_unansweredReports.Count > UnansweredReportsMax) _unansweredReports.Remove(_unansweredReports.First().Key);
         var report = new WitnessReport

@@ -35,6 +35,7 @@ internal sealed class LastingSteps(SimulationRun run, ObservedHosts observed)
         _isFirst = false;
         var kind = step.Pick<string>("do", run.Witness is null ? Kinds : [.. Kinds, .. WitnessKinds]);
         run.World.TraceSink?.Invoke($"---- {kind} begins");
+        observed.Outlooks.OnFault();
         if (kind is "blackout" or "cluster-stop" or "one-by-one") StopAll(kind, step);
         else if (WitnessKinds.Contains(kind)) SetWitness(isUp: kind != "witness-off");
         else Apply(kind, ChooseHost(step, prefersVictim: kind is not ("reboot" or "restart" or "crash" or "standby" or "online")), step);
@@ -168,6 +169,7 @@ internal sealed class LastingSteps(SimulationRun run, ObservedHosts observed)
 
     private void Stop(SimulatedHost host)
     {
+        observed.Outlooks.OnFault();
         host.StopCleanly();
         AwaitExit(host);
     }

@@ -20,6 +20,8 @@ internal sealed class ObservedHosts(SimulationRun run, ReplicatedDatabase? datab
 
     public ReplicatedDatabase? Database => database;
 
+    public ReportedOutlooks Outlooks { get; } = new(run);
+
     public bool IsWitnessUp { get; set; } = true;
 
     /// <summary>An operator has cancelled the wait for all nodes.</summary>
@@ -70,6 +72,10 @@ internal sealed class ObservedHosts(SimulationRun run, ReplicatedDatabase? datab
         run.Quorum is { WaitForAll: true, WaitForAllTimeout.Ticks: 0 } && !IsWaitCancelled && side.Count < run.Hosts.Count
         && side.All(host => this[host].HasJustResumed);
 
+    /// <summary>Returns true if no absent node has run the database without the survivor, even without acknowledging a write.</summary>
+    public bool HasStayedDown(SimulatedHost survivor, List<SimulatedHost> absent) =>
+        this[survivor] is { OutOfStep: null, WitnessVotedWithout: false } && !absent.Exists(host => this[host].WasPrimaryApart);
+
     public void OnWitnessRestarted()
     {
         _apartAt = Now;
@@ -98,6 +104,7 @@ internal sealed class ObservedHosts(SimulationRun run, ReplicatedDatabase? datab
 
         if (database is not null) SampleCopies(database, quorate);
         if (ListDown().Count > 0) LastOutageAt = Now;
+        Outlooks.Check();
     }
 
     private void SampleQuorate(SimulatedHost host, HostHistory history)

@@ -8,7 +8,8 @@ using Membership.Virtual;
 namespace Membership.Simulation.Workloads;
 
 /// <summary>
-/// A few faults and operator actions, none of which is repaired. The survivors must serve unless a named wait applies (I113).
+/// A few faults and operator actions, none of which is repaired. The survivors must serve unless a named wait applies (I113). Then an
+/// operator follows the advice.
 /// </summary>
 internal sealed class ServingWorkload(SimulationRun run) : Workload(run)
 {
@@ -22,6 +23,11 @@ internal sealed class ServingWorkload(SimulationRun run) : Workload(run)
 
     /// <summary>Longer than the grace, the witness's lease and a watchdog's timeout, so that a doomed owner does not count.</summary>
     private const long SteadyTime = 20 * Second;
+
+    /// <summary>
+    /// The share of the runs in which an operator states that the absent nodes have stayed down, whether or not they have.
+    /// </summary>
+    private const double StatementShare = 0.3;
 
     private readonly bool _hasCopies = run.Settings.Flag("copies", 0.35);
 
@@ -75,9 +81,15 @@ internal sealed class ServingWorkload(SimulationRun run) : Workload(run)
         Schedule.Episodes("step", 1 + Settings.Stream("step count").Next(6), steps.Play);
         var verdict = Judge();
         Run.Outcome = verdict.ToString();
-        if (verdict == Verdict.Serves || Observed.Database is not { } database) return;
-        var statement = new StayedDownCheck(Run, Observed, steps, database);
-        Schedule.Episodes("stayed-down", 1, _ => statement.Play());
+        if (verdict == Verdict.Serves) return;
+        if (Observed.Database is { } database)
+        {
+            var statement = new StayedDownCheck(Run, Observed, steps, database);
+            Schedule.Episodes("stayed-down", Settings.Stream("statement").Chance(StatementShare) ? 1 : 0, _ => statement.Play());
+        }
+
+        Schedule.Episodes(
+            "advice", 1, _ => Run.Outcome += string.Concat(new AdvisedOperator(Run, Observed).Play().Select(kind => $" {kind}")));
     }
 
     private ReplicatedDatabase CreateDatabase() => new(World, Hosts.Count, Settings.Stream("database").NextUInt64());

@@ -20,15 +20,14 @@ internal sealed class StayedDownCheck(SimulationRun run, ObservedHosts observed,
         Exclude(survivor, absent);
         if (GetSet(survivor) is not { IsCurrent: false, Record: { } record } set || !record.HasNode(survivor.Id)) return;
 
-        // A primary that went on alone may have acknowledged no write, and the statement is false all the same.
-        var losesWrites = !observed.HasAllWrites(survivor);
-        var isTrue = observed[survivor] is { OutOfStep: null, WitnessVotedWithout: false }
-            && !absent.Exists(host => observed[host].WasPrimaryApart);
+        var (losesWrites, isTrue) = (!observed.HasAllWrites(survivor), observed.HasStayedDown(survivor, absent));
         if (losesWrites) database.MayLoseWritesOn.Add(survivor.Id);
+        observed.Outlooks.OnFault();
         survivor.SubmitOperatorCommand(new Operation.Promote(Name, survivor.Id, MayLoseWrites: false) { StayedDown = set.Unheard });
         Expect("the statement has not started the database", () => observed.ListDown().Count == 0);
         run.Outcome += losesWrites ? " and a false statement" : " and a statement";
 
+        observed.Outlooks.OnFault();
         foreach (var host in absent)
         {
             steps.SetCut(host, isCut: false);
@@ -48,11 +47,13 @@ internal sealed class StayedDownCheck(SimulationRun run, ObservedHosts observed,
     /// <summary>Takes the ways out of the other waits of a pair.</summary>
     private void Exclude(SimulatedHost survivor, List<SimulatedHost> absent)
     {
+        observed.Outlooks.OnFault();
         absent.ForEach(static host => LastingSteps.PowerOff(host, PowerStatus.Off));
         observed.IsWaitCancelled = true;
         if (survivor.Node?.Quorum.Conditions.HasFlag(QuorumConditions.WaitingForAll) == true)
             survivor.ChangeQuorum(new QuorumChange.CancelWaitForAll());
         observed.Wait(10 * Second);
+        observed.Outlooks.OnFault();
         absent.ForEach(host => survivor.SubmitOperatorCommand(new Operation.ConfirmDown(host.Id), timeout: Second));
         observed.Wait(10 * Second);
     }

@@ -23,8 +23,8 @@ internal static class StopEnumeration
          from stop in ListStops(cluster.Nodes)
          from fates in ListFates(cluster.Nodes)
          from witness in cluster.Witness
-         select $"workloads serving\n{cluster.Settings}\n{load}\nproof {proof}\n- step do={stop} fates={fates} {witness}\n- stayed-down")
-        .Select((text, index) => Plan.Parse($"seed {firstSeed + (ulong)index}\n{Variants[index % Variants.Length]}\n{text}"));
+         select $"workloads serving\n{cluster.Settings}\n{load}\nproof {proof}\n- step do={stop} fates={fates} {witness}")
+        .Select((text, index) => Plan.Parse($"seed {firstSeed + (ulong)index}\n{Variants[index % Variants.Length]}\n{text}\n- advice"));
 
     private static IEnumerable<string> ListStops(int nodes) =>
     [

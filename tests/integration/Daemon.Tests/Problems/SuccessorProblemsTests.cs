@@ -8,7 +8,7 @@ using ProblemLevel = Membership.V1.ProblemLevel;
 namespace Membership.Daemon.Tests.Problems;
 
 /// <summary>Tests the problem of standby nodes that could not start a running resource.</summary>
-public sealed class ReadinessProblemsTests
+public sealed class SuccessorProblemsTests
 {
     private static readonly ResourceStatus NotInstalledOnN2 =
         CreateResourceStatus(ResourceState.Running) with { NotReady = [new NotReadyNode(NodeIdAt(1), NotReadyCause.UnitMissing)] };
@@ -34,14 +34,6 @@ public sealed class ReadinessProblemsTests
     public void Stopped_resource_needs_no_standby() => Assert.Empty(Detect(NotInstalledOnN2 with { IsStopped = true }));
 
     [Fact]
-    public void Owner_without_a_carrier_is_critical()
-    {
-        var problem = Assert.Single(Detect(CreateResourceStatus(ResourceState.Running) with { LacksCarrier = true }));
-
-        Assert.Equal((ProblemKind.ResourceDown, ProblemLevel.Critical), (problem.Kind, problem.Level));
-    }
-
-    [Fact]
     public void Owner_whose_keeper_cannot_write_its_state_is_a_warning() =>
         Assert.Equal(ProblemLevel.Warning, Assert.Single(Detect(NotInstalledOnN2 with { IsKeeperStateUnwritable = true })).Level);
 
@@ -49,6 +41,6 @@ public sealed class ReadinessProblemsTests
     {
         var facts = new ProblemFactsBuilder(3) { Resources = CreateFailoverState(resource) }.Facts;
         QuorumMember[] nodes = [.. Enumerable.Range(0, 3).Select(index => new QuorumMember(NodeIdAt(index), 1, index < presentNodes))];
-        return [.. ReadinessProblems.Detect(facts with { Quorum = facts.Quorum! with { Members = nodes } })];
+        return [.. SuccessorProblems.Detect(facts with { Quorum = facts.Quorum! with { Members = nodes } })];
     }
 }

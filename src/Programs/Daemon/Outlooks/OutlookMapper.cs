@@ -1,0 +1,84 @@
+using System.Diagnostics;
+using System.Text.Json;
+using Membership.Daemon.Resources;
+using Membership.Links;
+using Membership.Quorum;
+
+namespace Membership.Daemon.Outlooks;
+
+/// <summary>Converts outlooks to API messages, with node names and the time that is left.</summary>
+/// <param name="nameOf">Returns a node's name in the form that commands accept.</param>
+/// <param name="now">The current time, on the clock of the deadlines.</param>
+/// <param name="known">The resource state; null for the outlook of quorum.</param>
+internal sealed class OutlookMapper(Func<NodeId, string> nameOf, Instant now, ResourceSnapshot? known = null)
+{
+    public RemedyCatalogue Remedies { get; } = new(nameOf, known);
+
+    public V1.Outlook ToProto(Outlook outlook)
+    {
+        var mapped = new V1.Outlook
+        {
+            Kind = outlook switch
+            {
+                Outlook.Serving => V1.OutlookKind.Serving,
+                Outlook.Idle => V1.OutlookKind.Idle,
+                Outlook.Until => V1.OutlookKind.Until,
+                _ => V1.OutlookKind.Needs,
+            },
+            Remedies = { outlook.Remedies.Select(Remedies.Describe) },
+        };
+        if (outlook is not Outlook.Until(var wait, var deadline)) return mapped;
+        var left = deadline - now;
+        var time = Units.FormatCoarsely(TimeSpan.FromSeconds(Math.Ceiling(left.Duration().TotalSeconds)));
+        (mapped.Step, mapped.LeftMs) = (FormatCode(wait.Step), (long)left.TotalMilliseconds);
+        mapped.Text = mapped.LeftMs >= 0
+            ? $"No action is needed yet: {Name(wait)} ends within {time}"
+            : $"Overdue: {Name(wait)} should have ended {time} ago";
+        if (mapped is { LeftMs: < 0, Remedies.Count: 0 }) mapped.Remedies.Add(ReadLog(wait));
+        return mapped;
+    }
+
+    /// <summary>Returns the stable code of a step or a remedy, such as <c>confirm-down</c>.</summary>
+    public static string FormatCode<T>(T value)
+        where T : struct, Enum => JsonNamingPolicy.KebabCaseLower.ConvertName(value.ToString());
+
+    private V1.Remedy ReadLog(Wait wait)
+    {
+        var node = wait is { Node: { } id, Resource.Length: > 0 } ? nameOf(id) : "";
+        return new V1.Remedy
+        {
+            Code = "read-log",
+            Text = node.Length > 0 ? $"Find the cause in the keeper's log on {node}" : "Find the cause in the daemon's log",
+            Command = $"journalctl -n 20 -u {(node.Length > 0 ? "membership-keeper" : "membershipd")}",
+            On = node,
+        };
+    }
+
+    private string Name(Wait wait)
+    {
+        var (name, node) = (wait.Resource, wait.Node is { } id ? nameOf(id) : "the in-sync nodes");
+        return wait.Step switch
+        {
+            WaitStep.Decision => "the wait for the members' next decision",
+            WaitStep.Start => $"the start of {name} on {node}",
+            WaitStep.Stop => $"the stop of {name} on {node}",
+            WaitStep.Check => $"the next check of {name} on {node}",
+            WaitStep.Probe => $"the probe of {name} on {node}",
+            WaitStep.Keeper => $"the wait for the keeper of {node}",
+            WaitStep.DaemonRestart => $"the restart of the daemon on {node}",
+            WaitStep.Disks => $"the write to the disk of {node}",
+            WaitStep.Leases => "the wait for the leases of absent nodes",
+            WaitStep.Grace => $"the grace of {node}",
+            WaitStep.Watchdog => $"the wait for the watchdog of {node}",
+            WaitStep.PowerQuery => $"the query of the fence devices of {node}",
+            WaitStep.FencingDelay => $"the wait before the cluster fences {node}",
+            WaitStep.Fencing => $"the fencing of {node}",
+            WaitStep.Replay => $"the recovery of {name} on {node}",
+            WaitStep.CatchUp => $"the wait for the copy of {name} on {node} to catch up",
+            WaitStep.RoleChange => $"the change of roles of {name} on {node}",
+            WaitStep.WitnessVote => "the wait for the witness's votes",
+            WaitStep.StartWait => "the wait for all nodes (start_wait)",
+            _ => throw new UnreachableException($"wait step {wait.Step}"),
+        };
+    }
+}

@@ -1,0 +1,9 @@
+namespace Membership.Daemon.Outlooks;
+
+/// <summary>Words a remedy for the fields that hold only text.</summary>
+internal static class RemedyText
+{
+    /// <summary>Returns the remedy's sentence with its command and the node on which to run it.</summary>
+    public static string Format(V1.Remedy remedy) =>
+        remedy.Command.Length == 0 ? remedy.Text : $"{remedy.Text} (`{remedy.Command}`{(remedy.On.Length > 0 ? $" on {remedy.On}" : "")})";
+}

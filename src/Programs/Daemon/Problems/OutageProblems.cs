@@ -1,0 +1,99 @@
+using Membership.Daemon.Outlooks;
+using Membership.Failover;
+using Membership.Quorum;
+using Membership.Requests;
+using ProblemLevel = Membership.V1.ProblemLevel;
+
+namespace Membership.Daemon.Problems;
+
+/// <summary>
+/// The rule "wanted but not serving". The outlook of the resource decides that there is a problem and what to do, and the cause chooses the
+/// problem's name. Without quorum the state is unknown, and that is the problem.
+/// </summary>
+internal static class OutageProblems
+{
+    /// <summary>The duration after which a start or stop is as critical as an outage. Most take seconds.</summary>
+    private static readonly TimeSpan TransitionCriticalAfter = TimeSpan.FromMinutes(1);
+
+    /// <summary>How long a start may wait for the probes of members before that is a problem. They normally answer at once.</summary>
+    private static readonly TimeSpan ProbeWaitListedAfter = TimeSpan.FromSeconds(5);
+
+    private static readonly ProblemKind[] Kinds =
+    [
+        ProblemKind.ResourceDown, ProblemKind.ResourceUnknown, ProblemKind.ResourceMoving, ProblemKind.HeldResourceFaulty,
+        ProblemKind.WritesBlocked, ProblemKind.BalancerEmpty,
+    ];
+
+    /// <summary>Returns true if a problem means that its subject is not serving.</summary>
+    public static bool IsOutage(V1.Problem problem) =>
+        problem.Level != ProblemLevel.Note && Array.Exists(Kinds, kind => kind.Matches(problem));
+
+    public static IEnumerable<Problem> Detect(ProblemFacts facts)
+    {
+        if (facts.Resources is not { State: { IsPrimary: true } state } known) yield break;
+        var (outlooks, groups) = (new OutlookMapper(facts.NameOf, known.Now, known), new ColocationGroups(state.Resources));
+        Dictionary<object, string> firstByCause = [];
+        foreach (var resource in state.Resources.Where(static resource => resource.IsOut))
+        {
+            var cause = GetCause(resource, groups);
+            firstByCause.TryAdd(cause, resource.Spec.Name);
+            var problem = Describe(facts, resource).WithOutlook(outlooks.ToProto(resource.Outlook));
+            yield return problem with
+            {
+                RootCause = resource.RootCause is { } root ? root : firstByCause[cause],
+                ListedAfter = resource.Outlook is Outlook.Until { Wait.Step: WaitStep.Probe } ? ProbeWaitListedAfter : TimeSpan.Zero,
+            };
+        }
+    }
+
+    /// <summary>Resources that wait for one node, or that are on hold in one group, have one outage.</summary>
+    private static object GetCause(ResourceStatus resource, ColocationGroups groups) =>
+        resource.IsHeld ? ("held", groups.FindHead(resource).Spec.Name)
+        : resource.Outlook is Outlook.Until { Wait: { Resource.Length: 0 } wait } ? wait
+        : resource is { LostWith: { } node, Wanted: not null } ? node
+        : resource.Code == ReasonCodes.KeeperSilent ? ("keeper", resource.Owner)
+        : resource.Spec.Name;
+
+    private static Problem Describe(ProblemFacts facts, ResourceStatus resource)
+    {
+        var (name, reason) = (resource.Spec.Name, facts.Formatter.Format(resource.Reason).TrimEnd('.'));
+        var owner = resource.Owner is { } node ? facts.NameOf(node) : "";
+        var isRoutine =
+            resource.Outlook is Outlook.Until { Wait.Step: WaitStep.Start or WaitStep.Stop or WaitStep.Disks or WaitStep.Decision };
+        return resource switch
+        {
+            { IsHeld: true, IsStopped: false, IsRemoved: false, State: ResourceState.Stopped or ResourceState.Unknown } =>
+                Create(ProblemKind.HeldResourceFaulty, $"{name}: {reason}. The cluster does not recover it during the hold"),
+            { Code: ReasonCodes.WritesBlocked } => Create(ProblemKind.WritesBlocked, $"{name}: {reason}. No acknowledged write is lost"),
+            { LacksServers: true } => Create(ProblemKind.BalancerEmpty, BalancerProblems.DescribeLackOfServers(resource)),
+            { State: ResourceState.Running } =>
+                Create(ProblemKind.ResourceDown, $"{name} is unreachable: its network interface on {owner} has no carrier"),
+            { State: ResourceState.Failed } =>
+                Create(ProblemKind.ResourceDown, $"{name} is not running on any node. It {FailureProblems.DescribeFailures(facts, resource)}"),
+            { State: ResourceState.Blocked } => Escalate(Create(ProblemKind.ResourceDown, $"{name} is blocked: {reason}"), isRoutine),
+            { State: ResourceState.Stopping, Outlook: Outlook.Needs } or { Code: ReasonCodes.StopFailed } =>
+                Escalate(Create(ProblemKind.ResourceMoving, $"{name} does not stop: {reason}"), isRoutine: false),
+            { State: ResourceState.Starting } =>
+                Escalate(Create(ProblemKind.ResourceMoving, $"{name} is being started on {owner}: {reason}")),
+            { State: ResourceState.Stopping } => Escalate(
+                Create(ProblemKind.ResourceMoving, $"{name} is being stopped on {owner}: {reason}{AnnounceFencing(facts, resource)}")),
+            _ => Create(
+                ProblemKind.ResourceUnknown, $"The state of {name}{(owner.Length > 0 ? $" on {owner}" : "")} is unknown: {reason}") with
+            {
+                Level = owner.Length == 0 && (resource.IsStopped || resource.IsRemoved) ? ProblemLevel.Warning : ProblemLevel.Critical,
+            },
+        };
+
+        Problem Create(ProblemKind kind, string text) => new(kind, name, $"{text}.", "");
+    }
+
+    /// <summary>A step that every move and restart has is a warning at first.</summary>
+    private static Problem Escalate(Problem problem, bool isRoutine = true) =>
+        problem with { Level = isRoutine ? ProblemLevel.Warning : ProblemLevel.Critical, CriticalAfter = TransitionCriticalAfter };
+
+    private static string AnnounceFencing(ProblemFacts facts, ResourceStatus resource) =>
+        resource is { Spec: { FencesOnStopFailure: true } spec, IsHeld: false, Owner: { } node }
+        && facts.Resources!.State.Fencing.Any(each => each.Node == node && each.Capabilities.Count > 0)
+            ? $". If the stop fails or times out, {facts.NameOf(node)} may be fenced. A hold on {spec.ConfiguredName} prevents that"
+            : "";
+}
