@@ -31,10 +31,13 @@ public sealed record ClusterProblem(
     /// <summary>For an outage or a lack of quorum, the deadline or the remedies. Null otherwise, and with an older daemon.</summary>
     public ClusterOutlook? Outlook { get; init; }
 
+    /// <summary>The id of the problem that stands for this one, because both have one cause. Empty if there is none.</summary>
+    public string ShownWith { get; init; } = "";
+
     internal static ClusterProblem FromProto(Problem problem) => new(
         problem.Id, MapLevel(problem.Level), problem.About, problem.Text, problem.Next, problem.Command, problem.On,
         TimeSpan.FromMilliseconds(problem.SinceMs), TimeSpan.FromMilliseconds(problem.HiddenMs))
-    { Outlook = ClusterOutlook.FromProto(problem.Outlook) };
+    { Outlook = ClusterOutlook.FromProto(problem.Outlook), ShownWith = problem.ShownWith };
 
     // Treat an unknown level from a newer daemon as critical: for anything less severe, it would have used a known level.
     private static ClusterProblemLevel MapLevel(ProblemLevel level) => level switch

@@ -33,7 +33,7 @@ public sealed class WebPageJsonSerializer(bool showsReasons)
             status.NextFailure, new PageQuorum(status.Quorate, status.Votes, status.VotesNeeded, status.VotesExpected, status.QuorumReason),
             status.Nodes.Select(node => PageNode.From(node, resources.Nodes.FirstOrDefault(each => each.Node == node.Node), showsReasons)),
             resources.Resources.Select(resource => PageResource.From(resource, showsReasons)),
-            status.Problems.Where(static problem => problem.HiddenMs == 0)
+            status.Problems.Where(static problem => problem is { HiddenMs: 0, ShownWith: "" })
                 .Select(problem => PageProblem.From(showsReasons ? problem : Redaction.Redact(problem))))
         {
             Witness = quorum?.Witness is { } witness

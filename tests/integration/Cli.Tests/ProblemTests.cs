@@ -41,6 +41,31 @@ public sealed class ProblemTests
     }
 
     [Fact]
+    public async Task Outage_is_shown_once_with_its_deadline_and_remedies_and_keeps_each_id_in_JSON()
+    {
+        var status = SampleClusterStatuses.Degraded();
+        var remedy = new Remedy { Code = "confirm-down", Text = "Confirm it", Command = "mbr node confirm-down n1", Precondition = "off" };
+        var outlook = new Outlook { Kind = OutlookKind.Until, Step = "grace", LeftMs = 9000, Text = "It ends", Remedies = { remedy } };
+        status.Problems.Clear();
+        status.Problems.Add(new Problem { Id = "resource-down:db", Level = ProblemLevel.Critical, Text = "db waits.", Outlook = outlook });
+        status.Problems.Add(new Problem(status.Problems[0]) { Id = "resource-down:ip", ShownWith = "resource-down:db" });
+
+        var (text, json) = (await Run(status, "problem", "list"), await Run(status, "problem", "list", "--json"));
+
+        Assert.Equal("""
+             ✖ db waits.  resource-down:db
+               └ next: It ends
+                   or: Confirm it · mbr node confirm-down n1
+               Any one node can fail, and everything goes on.
+
+            """, text.Output);
+        Assert.Contains(
+            """
+            "shown_with":"resource-down:db","outlook":{"kind":"until","step":"grace","left_ms":9000,"text":"It ends","remedies":[{"code":"confirm-down","text":"Confirm it","command":"mbr node confirm-down n1","on":"","precondition":"off","cost":""}]}
+            """, json.Output, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Problem_list_and_status_print_the_same_problem_fields_in_JSON()
     {
         var list = await Run(SampleClusterStatuses.Degraded(), "problem", "list", "--json");

@@ -13,10 +13,14 @@ internal sealed class ProblemList
     public IReadOnlyList<Problem> All { get; }
 
     /// <summary>The problems that are not hidden.</summary>
-    public IEnumerable<Problem> Visible => All.Where(static problem => problem.HiddenMs == 0);
+    public IEnumerable<Problem> Visible => Shown.Where(static problem => problem.HiddenMs == 0);
 
     /// <summary>The problems that an operator has hidden temporarily.</summary>
-    public IEnumerable<Problem> Hidden => All.Where(static problem => problem.HiddenMs > 0);
+    public IEnumerable<Problem> Hidden => Shown.Where(static problem => problem.HiddenMs > 0);
+
+    /// <summary>The problems for which no other in this list stands.</summary>
+    private IEnumerable<Problem> Shown =>
+        All.Where(problem => problem.ShownWith.Length == 0 || All.All(each => each.Id != problem.ShownWith));
 
     /// <summary>Returns the kind of a problem, which is the part of its ID before the first colon.</summary>
     public static string GetKind(Problem problem) => problem.Id.Split(':')[0];

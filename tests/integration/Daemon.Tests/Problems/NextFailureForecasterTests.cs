@@ -24,8 +24,11 @@ public sealed class NextFailureForecasterTests
     [InlineData(2, "1", WitnessAlgorithm.FiftyFiftySplit, "n1 is the only member. If it fails, all services stop.")]
     [InlineData(4, "1 2 3", WitnessAlgorithm.None, "If n1, n2 or n3 fails, quorum is lost.")]
     [InlineData(2, "1 2", WitnessAlgorithm.FiftyFiftySplit, "If n1 fails, quorum is lost.", 0, "1")]
+    [InlineData(3, "1 2 3", WitnessAlgorithm.None, "db and ip are not serving.", 0, null, "ip db")]
+    [InlineData(3, "1 2", WitnessAlgorithm.None, "If n1 or n2 fails, quorum is lost.", 0, null, "db")]
     public void Forecast_applies_the_quorum_rule_to_the_loss_of_each_member(
-        int nodes, string present, WitnessAlgorithm witness, string expected, int nodeWithFullDisk = 0, string? granted = null)
+        int nodes, string present, WitnessAlgorithm witness, string expected, int nodeWithFullDisk = 0, string? granted = null,
+        string down = "")
     {
         var (members, grantHolders) = (ParseNodes(present), ParseNodes(granted ?? present));
         var options = new QuorumOptions
@@ -48,7 +51,8 @@ public sealed class NextFailureForecasterTests
             expected,
             NextFailureForecaster.ComputeForecastText(
                 quorum, input, null, static node => $"n{node}", witness != WitnessAlgorithm.None,
-                nodeWithFullDisk == 0 ? [] : [new NodeId((ushort)nodeWithFullDisk)]));
+                nodeWithFullDisk == 0 ? [] : [new NodeId((ushort)nodeWithFullDisk)],
+                NextFailureForecaster.DescribeOutages(down.Split(' ', StringSplitOptions.RemoveEmptyEntries))));
 
         static NodeId[] ParseNodes(string text) =>
             [.. text.Split(' ').Select(static id => new NodeId(ushort.Parse(id, System.Globalization.CultureInfo.InvariantCulture)))];

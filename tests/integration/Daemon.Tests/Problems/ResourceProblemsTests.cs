@@ -143,7 +143,7 @@ public sealed class ResourceProblemsTests
         var registry = new ProblemRegistry(N2, new FakeTimeProvider());
         registry.RebuildProblemList(Detect(follower, other, web));
 
-        var group = Assert.Single(registry.ListMerged(), static problem => problem.About != "other");
+        var group = Assert.Single(registry.ListMerged(), static problem => problem is { About: not "other", ShownWith: "" });
         registry.Hide(group.Id, TimeSpan.FromHours(1));
 
         Assert.Equal(["resource-down:web", "resource-down:ip"], group.MergedIds);

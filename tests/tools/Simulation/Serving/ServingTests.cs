@@ -7,7 +7,9 @@ using Xunit.Abstractions;
 
 namespace Membership.Simulation.Serving;
 
-/// <summary>Histories after which the survivors serve (I113), and similar ones after which they must wait (I114, I115).</summary>
+/// <summary>
+/// Histories after which the survivors serve (I113), similar ones after which they must wait (I114, I115), and the ways out (I117).
+/// </summary>
 public sealed class ServingTests(ITestOutputHelper output)
 {
     private const string Pair = "quorum two-node;wait-for-all yes";
@@ -51,6 +53,18 @@ public sealed class ServingTests(ITestOutputHelper output)
     [InlineData(Pair, "power-loss node=2;blackout fates=ob", "DataIsElsewhere and a false statement")]
     public void Statement_starts_the_database_and_is_checked_when_the_node_returns(string settings, string steps, string outcome) =>
         Assert.Equal(outcome, Play(settings + Copies + ";- stayed-down", steps));
+
+    [Theory]
+    [InlineData("proof none", "hang node=1", "NoProof ConfirmDown")]
+    [InlineData(Pair + ";proof none", "standby node=2;hang node=1", "AllInStandby BringOnline ConfirmDown")]
+    [InlineData(Pair, "standby node=2;hang node=1", "AllInStandby BringOnline")]
+    [InlineData(Pair + ";wait-for-all-timeout 3", "one-by-one order=12 fates=hb", "StoppedCleanly Fence")]
+    [InlineData(Pair + Copies, "blackout fates=ob", "StartsAlone CancelWaitForAll StateStayedDown")]
+    [InlineData(Witness + Copies, "power-loss node=2;blackout fates=ob", "DataIsElsewhere LoseWrites")]
+    [InlineData("quorum majority", "power-loss node=2;power-loss node=3", "NoMajority OverrideQuorum")]
+    [InlineData(Witness, "witness-off;power-loss node=2", "NoMajority")]
+    public void Advice_leads_to_service_without_the_failed_host(string settings, string steps, string outcome) =>
+        Assert.Equal(outcome, Play(settings + ";- advice", steps));
 
     [Fact]
     public void Survivors_of_a_stop_of_the_whole_cluster_serve_or_are_in_a_named_wait()

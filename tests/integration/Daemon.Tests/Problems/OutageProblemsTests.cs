@@ -1,0 +1,70 @@
+using Membership.Daemon.Problems;
+using Membership.Failover;
+using Membership.Failover.Tests;
+using Microsoft.Extensions.Time.Testing;
+using ProblemLevel = Membership.V1.ProblemLevel;
+
+namespace Membership.Daemon.Tests.Problems;
+
+/// <summary>Tests how the outages of the real resource table are shown.</summary>
+public sealed class OutageProblemsTests
+{
+    private const string Group = "data exclusive prefer=1; db exclusive with=data; ip with=db";
+
+    [Fact]
+    public void Group_that_waits_for_a_lost_node_is_shown_once_and_keeps_each_id()
+    {
+        var lab = FailoverTestCluster.CreateFormed(3, Group);
+        lab.FormViews([2, 3]);
+        lab.RunForSeconds(30);
+
+        var problems = List(lab);
+
+        var shown = Assert.Single(problems, static problem => problem.ShownWith.Length == 0);
+        Assert.Equal(["resource-down:data", "resource-down:db", "resource-down:ip"], problems.Select(static problem => problem.Id));
+        Assert.EndsWith("This also affects db and ip.", shown.Text, StringComparison.Ordinal);
+        Assert.Equal(["bring-back", "confirm-down"], shown.Outlook.Remedies.Select(static remedy => remedy.Code));
+        Assert.Equal("mbr node confirm-down n1", shown.Command);
+    }
+
+    [Fact]
+    public void Held_group_that_was_stopped_by_hand_is_one_warning_and_one_note()
+    {
+        var lab = FailoverTestCluster.CreateFormed(3, Group);
+        foreach (var name in new[] { "data", "db", "ip" }) lab.ActOnResource(name, ResourceAction.Hold);
+        foreach (var name in new[] { "ip", "db", "data" }) lab[1].StopByHand(name);
+        lab.RunForSeconds(15);
+
+        var shown = List(lab).Where(static problem => problem.ShownWith.Length == 0).ToList();
+
+        Assert.Equal(["resource-held-faulty:data", "resource-held:data"], shown.Select(static problem => problem.Id));
+        Assert.All(shown, static problem => Assert.Equal("mbr resource release data --group", problem.Command));
+    }
+
+    [Theory]
+    [InlineData(10, "No action is needed yet: the start of db on n1 ends within ", "")]
+    [InlineData(90, "Overdue: the start of db on n1 should have ended ", "journalctl -n 20 -u membership-keeper")]
+    public void Start_of_a_group_is_one_warning_with_a_deadline(int seconds, string advice, string command)
+    {
+        var lab = FailoverTestCluster.CreateFormed(3);
+        lab[1].ResourcesThatHangOnStart.Add("db");
+        lab.ReloadResources("db prefer=1; ip with=db");
+        lab.RunForSeconds(seconds);
+
+        var problems = List(lab);
+
+        Assert.All(problems, static problem => Assert.Equal(ProblemLevel.Warning, problem.Level));
+        var shown = Assert.Single(problems, static problem => problem.ShownWith.Length == 0);
+        Assert.StartsWith(advice, shown.Next, StringComparison.Ordinal);
+        Assert.Equal(("resource-moving:db", command), (shown.Id, shown.Command));
+    }
+
+    private static IReadOnlyList<V1.Problem> List(FailoverTestCluster lab)
+    {
+        var node = lab[2];
+        var facts = new ProblemFactsBuilder(3) { Resources = node.Failover.State, ResourceTime = lab.Now }.Facts;
+        var registry = new ProblemRegistry(node.Id, new FakeTimeProvider());
+        registry.RebuildProblemList([.. OutageProblems.Detect(facts), .. ResourceProblems.Detect(facts)]);
+        return registry.ListMerged();
+    }
+}
