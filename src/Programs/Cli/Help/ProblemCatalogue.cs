@@ -45,8 +45,9 @@ internal static class ProblemCatalogue
             "A node drops malformed VRRP or CARP advertisements, or cannot listen or advertise.",
             "Fix the reported error, or find the sender with `tcpdump -e proto 112`."),
         new("resource-failures", "note, warning",
-            "A service is running but has failed before. This is a warning if it failed a health check, has failed three times, or has "
-            + "exceeded its restart limit on some node. The failures are cleared once it has run for ten minutes.",
+            "A service has failed before. This is a warning if it failed a health check, has failed three times, or has exceeded its "
+            + "restart limit on some node, unless it is stopped or on hold. A service that keeps crashing is a warning between its "
+            + "crashes, too. The failures are cleared once it has run for ten minutes.",
             "Fix the cause, then run `mbr resource clear NAME`."),
         new("resource-stopped", "note", "An operator stopped a service.", "Run `mbr resource start NAME`."),
         new("resource-held", "note",
@@ -64,8 +65,13 @@ internal static class ProblemCatalogue
             + "Neither starts while the other runs.",
             "Correct or remove one of them. If you repair a host instead, run `mbr resource clear NAME`."),
         new("resource-checks-fail", "warning",
-            "At least four of a service's last ten health checks failed, but too few in a row to restart it.",
-            "Read the service's log, or lower `fall` in its check."),
+            "At least four of a service's last ten health checks failed, but too few in a row to restart it. Or a check hangs far beyond "
+            + "its timeout, so that the service is no longer monitored.",
+            "Read the service's log, or lower `fall` in its check. If a check hangs, look for a hung disk or file system."),
+        new("resource-weighted-probes", "warning, note",
+            "Probes of a running service that are not `required` fail on a node. This is a warning if all of them fail on the node "
+            + "that runs it, and otherwise a note.",
+            "Repair what the probe checks on that node. A probe that only selects a node, such as the primary, needs no repair."),
         new("hook-failed", "warning",
             "The latest command of a hook on a node has failed. The failure of a `stopped` command is shown for 10 minutes.",
             "Correct the command or its exit code. `mbr resource restart HOOK` runs both commands again."),
@@ -94,7 +100,7 @@ internal static class ProblemCatalogue
             "Repair the cause, then run `mbr resource rebuild RESOURCE NODE`."),
         new("copy-behind", "warning",
             "A copy is catching up or does not replicate, so it cannot take over. The text shows the progress.",
-            "Wait, or check the replication link."),
+            "If it makes no progress, check the replication link and the keeper's log, or run `mbr resource rebuild NAME NODE`."),
         new("copy-needs-attention", "warning",
             "A copy of [PostgreSQL](../recipes/postgresql.md#what-the-cluster-checks) or [DRBD](../recipes/drbd.md#settings) runs, but "
             + "differs from what the cluster needs. The text says if it cannot take over.",

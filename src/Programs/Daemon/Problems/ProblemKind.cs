@@ -33,6 +33,7 @@ internal sealed record ProblemKind(string Name, params ProblemLevel[] Levels)
     public static readonly ProblemKind ResourcePinned = new("resource-pinned", Warning);
     public static readonly ProblemKind ResourceConflict = new("resource-conflict", Warning);
     public static readonly ProblemKind ResourceChecksFail = new("resource-checks-fail", Warning);
+    public static readonly ProblemKind WeightedProbesFail = new("resource-weighted-probes", Warning, Note);
     public static readonly ProblemKind HookFailed = new("hook-failed", Warning);
     public static readonly ProblemKind FileSystemUnwritable = new("file-system-unwritable", Warning);
     public static readonly ProblemKind AgentCommandRefused = new("resource-agent-command", Warning);
@@ -132,7 +133,7 @@ internal sealed record ProblemKind(string Name, params ProblemLevel[] Levels)
         NoQuorum, RingStalled, RingForming, ResourceDown, ResourceUnknown, ResourceMoving, AddressConflict, ResourceFailures,
         FirewallDrops, RouterMismatch, RouterPackets,
         ResourceStopped, ResourceOnHold, HeldResourceFaulty, ResourceCannotFailOver, UnmanagedInstance, PossibleSplitBrain,
-        ResourcePinned, ResourceConflict, ResourceChecksFail, HookFailed, FileSystemUnwritable,
+        ResourcePinned, ResourceConflict, ResourceChecksFail, WeightedProbesFail, HookFailed, FileSystemUnwritable,
         ResourceNotReady, ServiceStartsAutomatically, AgentCommandRefused, AgentProbeFailed,
         WritesBlocked, CopyDiverged, CopyFailed, CopyBehind, CopyNeedsAttention, RestartPending, ReplicationUnsafe,
         BalancerEmpty, BalancerServerDown, BalancerServerDrained, LocksBlocked,
