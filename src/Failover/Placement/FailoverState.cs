@@ -76,6 +76,9 @@ public sealed record ResourceStatus(
     /// <summary>The members that could not start the resource now, in ascending order. The owner is never among them.</summary>
     public IReadOnlyList<NotReadyNode> NotReady { get; init; } = [];
 
+    /// <summary>The failures of the probes that are not required, by member. A probe without a result has not failed.</summary>
+    public IReadOnlyList<(NodeId Node, string Probe)> FailedWeightedProbes { get; init; } = [];
+
     /// <summary>The resource's network interface has no carrier on the owner.</summary>
     public bool LacksCarrier { get; init; }
 

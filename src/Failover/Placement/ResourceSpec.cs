@@ -120,6 +120,9 @@ public sealed record ResourceSpec(string Name, string Type, string Settings)
     /// <summary>Those of <see cref="Probes"/> that exclude a node while they fail there.</summary>
     public IEnumerable<string> RequiredProbes => Probes.Where(ResourceProbe.IsRequired);
 
+    /// <summary>Those of <see cref="Probes"/> that only rank the nodes.</summary>
+    public IEnumerable<string> WeightedProbes => Probes.Where(static probe => !ResourceProbe.IsRequired(probe));
+
     /// <summary>The capabilities of <see cref="Type"/>.</summary>
     public ResourceDescriptor Capabilities => ResourceDescriptor.Named(Type);
 

@@ -143,6 +143,8 @@ public sealed class CheckTests : IDisposable
     [InlineData("no-standby", 7, "; no ready standby: web | ")]
     [InlineData("some-standby", 0, "RESOURCES OK")]
     [InlineData("failures", 7, "; failed earlier: web | ")]
+    [InlineData("crashing", 7, "; failed earlier: web | ")]
+    [InlineData("probes", 7, "RESOURCES WARNING - 1 of 2 resources running; probes fail: web | ")]
     [InlineData("failures --warn 2", 0, "RESOURCES OK")]
     [InlineData("section", 7, "; different resources section: n1 | ")]
     [InlineData("keeper", 7, "; no keeper: n2 | ")]
@@ -178,6 +180,10 @@ public sealed class CheckTests : IDisposable
             case "no-standby" or "some-standby":
                 var level = words[0] == "no-standby" ? ProblemLevel.Warning : ProblemLevel.Note;
                 status.Problems.Add(new Problem { Id = "resource-not-ready:web", About = "web", Level = level });
+                break;
+            case "crashing" or "probes":
+                var kind = words[0] == "probes" ? "resource-weighted-probes" : "resource-failures";
+                status.Problems.Add(new Problem { Id = $"{kind}:web", About = "web", Level = ProblemLevel.Warning });
                 break;
             case "failures": web.Failures.Add(new ResourceFailures { Node = 2, Count = 3 }); break;
             case "section": table.Nodes[0].SectionDiffers = true; break;

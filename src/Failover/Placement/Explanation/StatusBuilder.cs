@@ -47,6 +47,8 @@ internal sealed class StatusBuilder(InstanceCatalog catalog, FencingPolicy fenci
 
     private ResourceStatus AddReadiness(ResourceStatus resource)
     {
+        if (IsLive && resource.Spec.Probes.Count > 0)
+            resource = resource with { FailedWeightedProbes = [.. FindFailedWeightedProbes(resource.Spec)] };
         List<NotReadyNode>? notReady = null;
         foreach (var member in IsLive ? Members : [])
         {
@@ -58,6 +60,12 @@ internal sealed class StatusBuilder(InstanceCatalog catalog, FencingPolicy fenci
 
         return notReady is null ? resource : resource with { NotReady = notReady };
     }
+
+    private IEnumerable<(NodeId, string)> FindFailedWeightedProbes(ResourceSpec spec) =>
+        from member in Members
+        from probe in spec.WeightedProbes
+        where (member.LatestProbeReport ?? member.FailedProbes).Contains(probe)
+        select (member.Node, probe);
 
     private Absence GetAbsence(NodeId node) => new(node, Nodes.Absences.Of(node));
 

@@ -13,6 +13,7 @@ internal static class ProblemDetectors
         HostNameProblems.Detect,
         ResourceProblems.Detect,
         ReadinessProblems.Detect,
+        WeightedProbeProblems.Detect,
         CopyProblems.Detect,
         BalancerProblems.Detect,
         LockProblems.Detect,
