@@ -623,7 +623,8 @@ public sealed class FailoverNode : IInlineReplicatedTable
 
     private static bool IsForHistory(Operation operation) =>
         operation is Operation.Ended or Operation.Leaving or Operation.Departure or Operation.RestartAnnounced or Operation.FenceFinished
-            or Operation.FenceExpired or Operation.NodeProvedDown or Operation.ConfirmAbsence or Operation.PoweredOn;
+            or Operation.FenceExpired or Operation.NodeProvedDown or Operation.ConfirmAbsence or Operation.PoweredOn
+            or Operation.ResourceCommand { Action: ResourceAction.Clear };
 
     internal static Instant Min(Instant left, Instant right) => left < right ? left : right;
 }

@@ -222,8 +222,8 @@ public sealed record FailoverState(
         resource is { PinnedBy: not null, Owner: { } node } && (resource.NeedsOperator || Standby.Contains(node));
 
     /// <summary>
-    /// The operations since the previous state that tell why a resource ended, why a node left, or how a fencing operation ended. They are
-    /// for the history; the table itself keeps only their effects.
+    /// The operations since the previous state that tell why a resource ended, that its failures were cleared, why a node left, or how a
+    /// fencing operation ended. They are for the history; the table itself keeps only their effects.
     /// </summary>
     public IReadOnlyList<AppliedOperation> Applied { get; init; } = [];
 

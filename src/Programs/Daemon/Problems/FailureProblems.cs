@@ -13,8 +13,24 @@ internal static class FailureProblems
     private const int RepeatedFailuresMin = 3;
 
     /// <summary>Returns the problem of a resource that has failed earlier, unless it has failed everywhere.</summary>
-    public static Problem? Detect(ProblemFacts facts, ResourceStatus resource) =>
-        resource.Failures.Count > 0 && resource.State != ResourceState.Failed ? CreatePastFailuresProblem(facts, resource) : null;
+    public static Problem? Detect(ProblemFacts facts, ResourceStatus resource)
+    {
+        if (resource.State == ResourceState.Failed) return null;
+        var now = facts.Ring?.Now ?? default;
+        var streak = facts.Resources?.FailureStreaks.GetValueOrDefault(resource.Spec.Name) is { } known && !known.HasEnded(now)
+            ? known
+            : null;
+        var seen = streak is null ? resource : resource with { Failures = [.. streak.Failures] };
+        var hasCrashedOften = streak is { HasCrashed: true } && CountFailures(seen) >= RepeatedFailuresMin;
+        if (resource.Failures.Count == 0 && !hasCrashedOften) return null;
+
+        var isWarning = resource is { IsStopped: false, IsHeld: false }
+            && (HasSeriousFailures(resource) || (hasCrashedOften && streak?.MayCrashAgain(now) == true));
+        return WithRetryCommand(facts, seen, new Problem(
+            ProblemKind.ResourceFailures, resource.Spec.Name, isWarning ? ProblemLevel.Warning : ProblemLevel.Note,
+            $"{resource.Spec.Name} {DescribeFailures(facts, seen)}.{DescribeCount(seen)}{DescribeRestartLimit(facts, resource)}",
+            AdviseOnPastFailures(facts, seen)));
+    }
 
     public static Problem CreateFailedProblem(ProblemFacts facts, ResourceStatus resource)
     {
@@ -26,29 +42,37 @@ internal static class FailureProblems
                 $"{GetFailureAdvice(facts, resource)} Then clear the failures to retry immediately."));
     }
 
-    /// <summary>
-    /// Reports a resource's earlier failures. A resource no longer starts on a node where it has exceeded its restart limit. A failed
-    /// health check is a warning even below that limit: a service that hangs leaves no other trace that monitoring could see.
-    /// </summary>
-    private static Problem CreatePastFailuresProblem(ProblemFacts facts, ResourceStatus resource)
-    {
-        var name = resource.Spec.Name;
-        var isOverRestartLimit = resource.Failures.Any(failure => failure.Value.Count > resource.Spec.Restarts);
-        var hasFailedCheck = resource.Failures.Any(static failure => failure.Value.Kind
+    /// <summary>One failed health check is enough: a service that hangs leaves no other trace that monitoring could see.</summary>
+    private static bool HasSeriousFailures(ResourceStatus resource) =>
+        CountFailures(resource) >= RepeatedFailuresMin
+        || resource.Failures.Any(failure => failure.Value.Count > resource.Spec.Restarts || failure.Value.Kind
             is RunFailureKind.CheckFailed or RunFailureKind.CheckUnanswered or RunFailureKind.CannotCheck or RunFailureKind.StartTimedOut);
-        var count = resource.Failures.Sum(static failure => failure.Value.Count);
-        var consequence = (count >= RepeatedFailuresMin ? $" It has failed {count} times." : "")
-            + (isOverRestartLimit ? " It will not start again on a node where it has exceeded its restart limit." : "");
-        return WithRetryCommand(facts, resource, new Problem(
-            ProblemKind.ResourceFailures, name,
-            isOverRestartLimit || hasFailedCheck || count >= RepeatedFailuresMin ? ProblemLevel.Warning : ProblemLevel.Note,
-            $"{name} {DescribeFailures(facts, resource)}.{consequence}", $"{GetFailureAdvice(facts, resource)} Then clear the failures."));
+
+    private static int CountFailures(ResourceStatus resource) => resource.Failures.Sum(static failure => failure.Value.Count);
+
+    /// <summary>This daemon may have missed earlier failures.</summary>
+    private static string DescribeCount(ResourceStatus resource) =>
+        CountFailures(resource) is >= RepeatedFailuresMin and var count ? $" It has failed at least {count} times." : "";
+
+    private static string DescribeRestartLimit(ProblemFacts facts, ResourceStatus resource) =>
+        resource.Failures.Where(failure => failure.Value.Count > resource.Spec.Restarts).Select(failure => facts.NameOf(failure.Key))
+            .ToList() is [_, ..] nodes
+            ? $" It has exceeded its restart limit on {NameListFormatter.Join(nodes)}, so other nodes are tried first."
+            : "";
+
+    /// <summary>The cause of an earlier failure may have gone, so the advice does not assume that anything is left to fix.</summary>
+    private static string AdviseOnPastFailures(ProblemFacts facts, ResourceStatus resource)
+    {
+        if (resource.State != ResourceState.Running) return $"{GetFailureAdvice(facts, resource)} Then clear the failures.";
+        var journal = FindSystemdUnit(resource) is null ? "" : $"{GetFailureAdvice(facts, resource)} ";
+        return $"It is running again. {journal}If the cause has gone, clear the failures. "
+            + $"They are cleared automatically once it has run for {ResourceSpec.SteadyAfter.TotalMinutes} minutes.";
     }
 
     /// <summary>
     /// Formats a clause such as "failed on n1 and n2. Last error on n2: ...". The node with the most failures comes last.
     /// </summary>
-    private static string DescribeFailures(ProblemFacts facts, ResourceStatus resource)
+    public static string DescribeFailures(ProblemFacts facts, ResourceStatus resource)
     {
         var failures = SortFailures(resource);
         if (failures.Count == 0) return $"failed: {facts.Formatter.Format(resource.Reason)}";
