@@ -303,8 +303,8 @@ public enum RunState
 /// <c>starts-by-itself</c> if the host also starts the resource on its own, <c>claimed</c> if another host claims the address,
 /// <c>agent-command-refused</c> if its OCF agent called a Pacemaker command that is not supported, <c>agent-probe-failed</c> if a probe
 /// of any type cannot tell whether the resource runs, <c>writes-fail</c> if its file system is full or frozen, <c>checks-fail</c> if many
-/// of its health checks fail, <c>hook-failed</c> if the latest command of a hook has failed, or <c>firewall-drops</c> if the host's
-/// firewall is known to drop its packets.
+/// of its health checks fail, <c>check-overdue</c> if one hangs beyond its timeout, <c>hook-failed</c> if the latest command of a hook has
+/// failed, or <c>firewall-drops</c> if the host's firewall is known to drop its packets.
 /// </param>
 /// <param name="Text">The explanation shown to the operator.</param>
 /// <param name="Command">A shell command that fixes the problem when run on this node, or empty if there is none.</param>

@@ -9,6 +9,7 @@ namespace Membership.ResourceTypes;
 /// <param name="User">The user that the resource's programs run as, or null for the keeper's.</param>
 /// <param name="Group">The group that they run as, or null for the user's primary group.</param>
 /// <param name="StartTimeoutMs">The time in milliseconds within which the health check must pass, or the start has failed.</param>
+/// <param name="CheckTimeoutMs">The timeout in milliseconds of the type's own check, or null for its default.</param>
 [JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Skip)]
 public sealed record ResourceCommonSettings(
     HealthSettings? Health = null,
@@ -16,7 +17,8 @@ public sealed record ResourceCommonSettings(
     IReadOnlyDictionary<string, string>? Environment = null,
     string? User = null,
     string? Group = null,
-    int StartTimeoutMs = ResourceDefaults.StartTimeoutMs)
+    int StartTimeoutMs = ResourceDefaults.StartTimeoutMs,
+    int? CheckTimeoutMs = null)
 {
     private static readonly SettingsReader Reader = new("resource");
 

@@ -10,7 +10,7 @@ namespace Membership.Keeper.Copies;
 /// that an observation never overlaps a change.
 /// </summary>
 [SuppressMessage("Design", "CA1001", Justification = "The semaphores and cancellation token sources have no timer or wait handle.")]
-internal sealed class ReplicatedCopy : IResource, IRoleCopy, ISchedulesChecks, IAbandonable
+internal sealed class ReplicatedCopy : IResource, IRoleCopy, ISchedulesChecks, IChecksInBackground, IAbandonable
 {
     private static readonly TimeSpan FirstRetryDelay = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan RetryDelayMax = TimeSpan.FromSeconds(30);
@@ -26,6 +26,7 @@ internal sealed class ReplicatedCopy : IResource, IRoleCopy, ISchedulesChecks, I
     private readonly Condition _condition = new();
     private readonly TaskCompletionSource _demotedForGood = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly CopyStatusPublisher _status;
+    private readonly CheckWatch _watch;
     private CancellationTokenSource _interrupt = new();   // cancels the current order or pause
     private KeeperCommand.OrderCopy? _nextOrder;
     private RoleRun? _role;
@@ -38,6 +39,7 @@ internal sealed class ReplicatedCopy : IResource, IRoleCopy, ISchedulesChecks, I
     {
         (_run, _data, _registry, _name) = (run, data, registry, CopyRegistry.GetResourceName(run.Record.Name));
         _status = new CopyStatusPublisher(_name, run, () => registry.Publish(this));
+        _watch = new CheckWatch(run.Time);
 
         // The run of the role may be adopted first.
         if (run.Record.State is not RunState.Starting) registry.Add(_name, this);
@@ -48,6 +50,8 @@ internal sealed class ReplicatedCopy : IResource, IRoleCopy, ISchedulesChecks, I
     public KeeperEvent.CopyObserved? Status => _status.Published;
 
     public TimeSpan? HealthCheckInterval => Timeout.InfiniteTimeSpan;
+
+    public TimeSpan CheckDuration => _watch.Elapsed;
 
     public TimeSpan StartTimeout => TimeSpan.Zero;
 
@@ -207,7 +211,7 @@ internal sealed class ReplicatedCopy : IResource, IRoleCopy, ISchedulesChecks, I
 
     private async Task ObserveAsync(KeeperCommand.OrderCopy? finished, CancellationToken cancellationToken)
     {
-        var observation = await _data.ObserveAsync(cancellationToken);
+        var observation = await _watch.MeasureAsync(() => _data.ObserveAsync(cancellationToken));
         RoleRun? role;
         lock (_gate) role = _role;
         var isPrimary = observation.Activity == CopyState.Primary;

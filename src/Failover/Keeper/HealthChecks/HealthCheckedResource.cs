@@ -18,7 +18,8 @@ internal sealed class HealthCheckedResource(
     bool isStarting,
     HoldFlag hold,
     Action<string> log,
-    TimeProvider time) : IResourceWrapper, ISchedulesChecks, IReportsFrequentFailures, IAbandonable, IObservesLeaseRestored
+    TimeProvider time)
+    : IResourceWrapper, ISchedulesChecks, IReportsFrequentFailures, IChecksInBackground, IAbandonable, IObservesLeaseRestored
 {
     /// <summary>How long a failed health check waits for the resource's status, which may give a better reason, or may hang.</summary>
     private static readonly TimeSpan StatusWait = TimeSpan.FromMilliseconds(200);
@@ -45,6 +46,8 @@ internal sealed class HealthCheckedResource(
     public bool HasPrerequisites => resource.HasPrerequisites && check.HasPrerequisites;
 
     public string? FrequentFailures => _isStarting || hold.IsSet ? null : _monitor.Verdict.DescribeFrequentFailures(check.Target);
+
+    public TimeSpan CheckDuration => _monitor.Watch.Elapsed;
 
     /// <summary>systemd answers even if the service hangs, and only its answer tells a restart from a failure.</summary>
     private bool IsUnit => resource is SystemdResource;

@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using Membership.Keeper.Resources;
 using Membership.KeeperContract;
 
 namespace Membership.Keeper.HealthChecks;
@@ -19,6 +20,8 @@ internal sealed class HealthMonitor(IHealthCheck check, HealthSettings settings,
     private Task _loop = Task.CompletedTask;
 
     public HealthVerdict Verdict => _verdict;
+
+    public CheckWatch Watch { get; } = new(time);
 
     /// <summary>Completes when the verdict next changes between passing and failing. Read it before <see cref="Verdict"/>.</summary>
     public Task NextChange => _changed.Task;
@@ -79,7 +82,7 @@ internal sealed class HealthMonitor(IHealthCheck check, HealthSettings settings,
             {
                 cancellationToken.ThrowIfCancellationRequested();
                 var began = time.GetTimestamp();
-                var failure = await CheckOnceAsync(cancellationToken);
+                var failure = await Watch.MeasureAsync(() => CheckOnceAsync(cancellationToken));
                 isStarting &= failure is not null;
                 Record(failure);
                 var remaining = (isStarting && retry < every ? retry : every) - time.GetElapsedTime(began);

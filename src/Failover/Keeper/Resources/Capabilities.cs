@@ -73,6 +73,13 @@ internal interface IReportsFrequentFailures
     string? FrequentFailures { get; }
 }
 
+/// <summary>A resource whose check only returns the latest result of a loop of its own.</summary>
+internal interface IChecksInBackground
+{
+    /// <summary>How long the loop's check in progress has lasted, or zero if there is none. Thread-safe.</summary>
+    TimeSpan CheckDuration { get; }
+}
+
 /// <summary>A resource that checks whether its file system takes writes.</summary>
 internal interface IReportsWriteFaults
 {

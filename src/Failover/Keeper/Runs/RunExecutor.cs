@@ -19,6 +19,7 @@ internal sealed partial class RunExecutor(
     private readonly IResolvesClaims? _claims = resource.Find<IResolvesClaims>();
     private readonly IHoldsAddress? _address = resource.Find<IHoldsAddress>();
     private readonly IFreezable? _freezable = resource.Find<IFreezable>();
+    private readonly CheckWatch _checkWatch = new(services.Time);
     private readonly CancellationTokenSource _cancelled = new();
     private readonly CancellationTokenSource _killed = new();
     private volatile StoredRun _facts = record;   // only the action in progress replaces it
@@ -75,6 +76,10 @@ internal sealed partial class RunExecutor(
             yield return new ScanWarning(run.Record.Name, "writes-fail", fault, "");
         if (run.Record.State is RunState.Running && _resource.Find<IReportsFrequentFailures>()?.FrequentFailures is { } failures)
             yield return new ScanWarning(run.Record.Name, "checks-fail", HideSecrets(failures), "");
+        TimeSpan[] durations = [_checkWatch.Elapsed, _resource.Find<IChecksInBackground>()?.CheckDuration ?? TimeSpan.Zero];
+        if (run.Record is { State: RunState.Running, IsOnHold: false } current
+            && OverdueChecks.Describe(durations.Max(), current.Settings) is { } overdue)
+            yield return new ScanWarning(current.Name, "check-overdue", overdue, "");
     }
 
     public void AnnounceAddress()
@@ -212,7 +217,7 @@ internal sealed partial class RunExecutor(
         HealthCheckResult result;
         try
         {
-            result = await _resource.CheckHealthAsync(_cancelled.Token);
+            result = await _checkWatch.MeasureAsync(() => _resource.CheckHealthAsync(_cancelled.Token));
         }
         catch (ResourceException e)
         {

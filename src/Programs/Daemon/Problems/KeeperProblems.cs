@@ -107,6 +107,9 @@ internal static class KeeperProblems
             "checks-fail" => new Problem(
                 ProblemKind.ResourceChecksFail, finding.Name, text,
                 "Repair the service or what it depends on. The cluster restarts it only when enough checks fail in a row."),
+            "check-overdue" => new Problem(
+                ProblemKind.ResourceChecksFail, finding.Name, text,
+                $"Look for a hung disk or file system on {self}, and check that the service works. The cluster does not act on this."),
             "writes-fail" => new Problem(
                 ProblemKind.FileSystemUnwritable, finding.Name, text,
                 "Free space, or end the freeze with `fsfreeze --unfreeze`. The cluster does not act, because a move would not help."),
