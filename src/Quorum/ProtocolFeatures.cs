@@ -101,6 +101,9 @@ public static class ProtocolFeatures
     /// <summary>The disk has the timeouts of the nodes' watchdogs, and an exclusive start waits until a new timeout is stored.</summary>
     public const uint StoredWatchdogs = ProtocolVersions.V7;
 
+    /// <summary>The report of a resource's trouble states whether it waits for a package upgrade.</summary>
+    public const uint PackageUpgrades = ProtocolVersions.V7;
+
     /// <summary>An operator can promote a copy by stating that the absent nodes have stayed down.</summary>
     public const uint StayedDown = ProtocolVersions.V7;
 

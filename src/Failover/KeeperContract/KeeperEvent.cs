@@ -195,9 +195,16 @@ public abstract record KeeperEvent
     public sealed record Troubled(
         string Name, [property: JsonPropertyName("hold")] ulong StartNumber, Trouble Trouble, string Reason) : KeeperEvent
     {
+        /// <summary>The longest wait for a package upgrade that hangs or has asked a question. The keeper then starts the unit.</summary>
+        public static readonly TimeSpan PackageUpgradeWaitMax = TimeSpan.FromMinutes(15);
+
         /// <summary>The stop has failed in a way that a power cut would not end.</summary>
         [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
         public bool SurvivesFencing { get; init; }
+
+        /// <summary>A package upgrade has stopped the unit, and the keeper starts it when the upgrade has finished.</summary>
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+        public bool AwaitsPackageUpgrade { get; init; }
     }
 
     /// <summary>

@@ -225,7 +225,11 @@ public sealed class FailoverNode : IInlineReplicatedTable
                 OnEnded(ended with { Failure = failure }, effects);
                 break;
             case KeeperEvent.Troubled(var name, var number, var trouble, var reason) troubled:
-                OnTroubled(new Operation.Troubled(name, number, trouble, reason) { SurvivesFencing = troubled.SurvivesFencing });
+                OnTroubled(new Operation.Troubled(name, number, trouble, reason)
+                {
+                    SurvivesFencing = troubled.SurvivesFencing,
+                    AwaitsPackageUpgrade = troubled.AwaitsPackageUpgrade,
+                });
                 break;
             case KeeperEvent.ClaimsResolved(var name, var number, var claims):
                 _keeper.OnClaimsResolved(new(name, number, [.. claims.Select(ResourceClaim.Parse).OfType<ResourceClaim>()]), effects);

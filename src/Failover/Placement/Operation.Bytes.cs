@@ -65,7 +65,7 @@ public abstract partial record Operation
                 writer.WriteUInt64(used.Highest);
                 break;
             case Troubled troubled:
-                WriteHeader(writer, 43, troubled.Name);
+                WriteHeader(writer, troubled.AwaitsPackageUpgrade ? (byte)93 : (byte)43, troubled.Name);
                 writer.WriteUInt64(troubled.StartNumber);
                 writer.WriteByte((byte)troubled.Trouble);
                 writer.WriteString(troubled.Reason);
@@ -160,13 +160,14 @@ public abstract partial record Operation
             16 => new StartNumberUsed(reader.ReadString(), reader.ReadUInt64(), reader.ReadUInt64()),
             40 => new RestartAnnounced(reader.ReadUInt32()),
             41 => new RestartLeaseEnded(reader.ReadNodeId(), reader.ReadUInt64()),
-            43 => new Troubled(reader.ReadString(), reader.ReadUInt64(), (Trouble)reader.ReadByte(), reader.ReadString()),
+            43 => ReadTroubled(ref reader),
             44 => new KeeperLeaving(),
             77 => new ResetFailures(reader.ReadString(), reader.ReadUInt64()) { MayMoveGroup = true },
             78 => ReadEnded(ref reader) with { Failure = (RunFailureKind)reader.ReadByte() },
             90 => new QuorumEnding(reader.ReadBoolean()),
             91 => new ResourceGraceEnded(reader.ReadString(), reader.ReadNodeId(), reader.ReadPosition()),
             92 => new VoteLeaving(),
+            93 => ReadTroubled(ref reader) with { AwaitsPackageUpgrade = true },
             BatchKind => ReadBatch(ref reader),
             var kind when kind >= CopyOperationCodec.FirstKind => CopyOperationCodec.Read(kind, ref reader),
             var kind when kind >= ActivityOperationCodec.FirstKind => ActivityOperationCodec.Read(kind, ref reader),
@@ -190,6 +191,9 @@ public abstract partial record Operation
 
     private static Ended ReadEnded(ref StateReader reader) =>
         new(reader.ReadString(), reader.ReadUInt64(), reader.ReadBoolean(), reader.ReadBoolean(), reader.ReadString());
+
+    private static Troubled ReadTroubled(ref StateReader reader) =>
+        new(reader.ReadString(), reader.ReadUInt64(), (Trouble)reader.ReadByte(), reader.ReadString());
 
     private static void WriteHeader(StateWriter writer, byte kind, IReadOnlyCollection<string> names)
     {

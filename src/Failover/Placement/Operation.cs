@@ -114,6 +114,9 @@ public abstract partial record Operation
     {
         /// <summary>Powering the node off would not end this failed stop. It is not sent to other nodes.</summary>
         public bool SurvivesFencing { get; init; }
+
+        /// <inheritdoc cref="KeeperEvent.Troubled.AwaitsPackageUpgrade"/>
+        public bool AwaitsPackageUpgrade { get; init; }
     }
 
     /// <summary>The sender's keeper accepts no more starts, but still stops the resources that it holds.</summary>

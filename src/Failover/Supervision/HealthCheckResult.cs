@@ -31,6 +31,9 @@ public sealed record HealthCheckResult(Health Health, string Message, bool IsAli
     /// <summary>Whether the resource is not running at all, as opposed to running badly.</summary>
     public bool IsStopped { get; init; }
 
+    /// <inheritdoc cref="KeeperContract.KeeperEvent.Troubled.AwaitsPackageUpgrade"/>
+    public bool AwaitsPackageUpgrade { get; init; }
+
     /// <summary>How long <see cref="Health.Transitioning"/> may last, or null for the time of one stop and one start.</summary>
     public TimeSpan? TransitionTimeout { get; init; }
 }

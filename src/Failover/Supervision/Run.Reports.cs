@@ -12,6 +12,7 @@ public sealed partial class Run
     private string _description = "is starting";
     private (Trouble Kind, string Reason, long ReportedAt)? _problem;
     private bool _survivesFencing;
+    private bool _awaitsPackageUpgrade;   // at the latest inconclusive check
 
     internal bool IsStuck => _problem is { Kind: Trouble.Stuck };
 
@@ -77,7 +78,11 @@ public sealed partial class Run
     {
         if (_problem is not var (kind, reason, _)) return;
         Log(reason);
-        Effects.Send(new KeeperEvent.Troubled(Record.Name, Record.StartNumber, kind, reason) { SurvivesFencing = _survivesFencing });
+        Effects.Send(new KeeperEvent.Troubled(Record.Name, Record.StartNumber, kind, reason)
+        {
+            SurvivesFencing = _survivesFencing,
+            AwaitsPackageUpgrade = kind is Trouble.Starting && _awaitsPackageUpgrade,
+        });
     }
 
     private void SendSuspension()

@@ -192,6 +192,21 @@ public sealed class RunTests
         Assert.Equal(RunFailureKind.CheckUnanswered, web.Run.Failure);
     }
 
+    [Fact]
+    public void Wait_for_a_package_upgrade_is_reported_as_a_fact()
+    {
+        var waiting = new RunEvent.Checked(new HealthCheckResult(Health.Transitioning, "waits") { AwaitsPackageUpgrade = true });
+        var web = StartHealthy("web");
+        web.Complete(TestAction.Wait);
+        web.Complete(TestAction.Check, waiting);
+
+        _host.Tick(1000);
+        web.Complete(TestAction.Check, waiting);
+        _host.Flush();
+
+        Assert.True(_host.Events[^1] is KeeperEvent.Troubled { Trouble: Trouble.Starting, AwaitsPackageUpgrade: true });
+    }
+
     private TestResource RestartKeeper()
     {
         _host.Flush();

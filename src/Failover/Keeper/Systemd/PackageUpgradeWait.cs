@@ -1,5 +1,6 @@
 using Membership.Keeper.Resources;
 using Membership.Keeper.Services;
+using Membership.KeeperContract;
 using Membership.Linux;
 
 namespace Membership.Keeper.Systemd;
@@ -12,9 +13,6 @@ namespace Membership.Keeper.Systemd;
 /// <param name="markerPath">A file that exists during the wait, because the same upgrade may restart the keeper.</param>
 internal sealed class PackageUpgradeWait(UnitSet units, ServiceCommandRunner commands, string markerPath, RunContext run)
 {
-    /// <summary>The longest wait, for an upgrade that hangs or has asked a question.</summary>
-    public static readonly TimeSpan Limit = TimeSpan.FromMinutes(15);
-
     /// <summary>apt holds this lock across its calls of dpkg, and dpkg takes it when it runs alone.</summary>
     private const string LockPath = "/var/lib/dpkg/lock-frontend";
 
@@ -49,7 +47,8 @@ internal sealed class PackageUpgradeWait(UnitSet units, ServiceCommandRunner com
         var beganAt = _beganAt ?? Begin();
 
         // The lock alone is no reason to wait: apt also holds it for other packages, and while needrestart asks its questions.
-        if (isInstalling && run.Time.GetElapsedTime(beganAt) < Limit && await HasUnfinishedPackageAsync(cancellationToken))
+        if (isInstalling && run.Time.GetElapsedTime(beganAt) < KeeperEvent.Troubled.PackageUpgradeWaitMax
+            && await HasUnfinishedPackageAsync(cancellationToken))
             return Step.Wait;
         _hasStartedUnit = true;
         return Step.StartUnit;

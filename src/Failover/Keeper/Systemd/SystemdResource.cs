@@ -148,7 +148,7 @@ internal sealed class SystemdResource
     private HealthCheckResult DescribeTransition(string description) => new(Health.Transitioning, $"{_unit.Name} {description}")
     {
         TransitionTimeout = Timeouts.GetStop(_recordedStopTimeout) + StartTimeout
-            + (_upgrade.IsActive ? PackageUpgradeWait.Limit : TimeSpan.Zero),
+            + (_upgrade.IsActive ? KeeperEvent.Troubled.PackageUpgradeWaitMax : TimeSpan.Zero),
     };
 
     private HealthCheckResult DescribeFailure(Health health, ServiceStatus status) =>
