@@ -13,6 +13,9 @@ internal enum ServiceState
     /// <summary>The service is being started or stopped.</summary>
     Transitioning,
 
+    /// <summary>The service has exited by itself, and its service manager is still ending its other processes.</summary>
+    Exiting,
+
     /// <summary>The service has exited, and its service manager is about to restart it.</summary>
     Restarting,
 
@@ -24,7 +27,7 @@ internal enum ServiceState
 /// <param name="Restarts">The number of automatic restarts by the service manager since the last explicit start.</param>
 internal sealed record ServiceStatus(ServiceState State, string Description, int Restarts = 0)
 {
-    /// <summary>Whether the unit, or a part of it, has stopped without an error and is not about to start.</summary>
+    /// <summary>Whether the unit, or a part of it, has stopped or is exiting without an error, and is not about to start.</summary>
     public bool WasStoppedInOrder { get; init; }
 
     /// <summary>The raw output of systemctl. It changes when the unit is restarted or gains a dependent unit.</summary>

@@ -44,8 +44,16 @@ internal sealed class SystemdResource
         await FindUnitOnceAsync(cancellationToken);
         if (_upgrade.IsActive && !Starting.IsCompleted) return DescribeTransition("is starting after a package upgrade");
         var status = await QueryStatusAsync(cancellationToken);
+        if (status.State == ServiceState.Exiting)
+        {
+            // Most units come to rest at once, and their status then explains more.
+            await Task.Delay(MemberPollInterval, Time, cancellationToken);
+            status = await QueryStatusAsync(cancellationToken);
+        }
+
         var mayHaveOtherUnits = _upgrade.IsActive || MayHaveBeenRestartedByHand;
-        if (await FollowPackageUpgradeAsync(status, cancellationToken)) return DescribeTransition("is waiting for a package upgrade");
+        if (await FollowPackageUpgradeAsync(status, cancellationToken))
+            return DescribeTransition("is waiting for a package upgrade") with { AwaitsPackageUpgrade = true };
         if (status.State == ServiceState.Running && mayHaveOtherUnits) await FindUnitAgainAsync(cancellationToken);
         else if (status.State == ServiceState.Running && (status.Report != _lastReport || Units.Members.Count > 1))
             _lastReport = await DiscoverUnitsAsync(cancellationToken) ? status.Report : null;
@@ -59,6 +67,7 @@ internal sealed class SystemdResource
             ServiceState.Running when isRestarted => new(Health.Exited, $"{_unit.Name} exited and was restarted by systemd"),
             ServiceState.Running => HealthCheckResult.Healthy,
             ServiceState.Transitioning => DescribeTransition(status.Description),
+            ServiceState.Exiting => DescribeFailure(Health.Exited, status),
             ServiceState.Restarting or ServiceState.Stopped => DescribeFailure(Health.Exited, status) with { IsStopped = true },
             _ => DescribeFailure(Health.NoResponse, status),
         };

@@ -88,6 +88,7 @@ internal sealed class SystemdService(SystemdSettings settings) : IServiceCommand
         // The unit and its parts are in different states.
         var state = statuses.Exists(static status => status.State == ServiceState.Unknown) ? ServiceState.Unknown
             : statuses.Exists(static status => status.State == ServiceState.Transitioning) ? ServiceState.Transitioning
+            : statuses.Exists(static status => status.State == ServiceState.Exiting) ? ServiceState.Exiting
             : ServiceState.Restarting;
         return own with
         {
@@ -105,6 +106,7 @@ internal sealed class SystemdService(SystemdSettings settings) : IServiceCommand
         {
             "active" or "reloading" or "refreshing" => ServiceState.Running,
             "activating" when subState.StartsWith("auto-restart", StringComparison.Ordinal) => ServiceState.Restarting,
+            "deactivating" when !hasJob => ServiceState.Exiting,   // a stop or a restart on request has a job
             "activating" or "deactivating" => ServiceState.Transitioning,
             // A pending job means that a restart is between its stop and its start.
             "inactive" or "failed" => hasJob ? ServiceState.Transitioning : ServiceState.Stopped,
@@ -112,11 +114,13 @@ internal sealed class SystemdService(SystemdSettings settings) : IServiceCommand
         };
         var description = GetProperty("LoadState") == "not-found"
             ? "is not installed on this node"
+            : state == ServiceState.Exiting ? $"has exited ({GetProperty("Result")}), and is deactivating ({subState})"
             : $"is {activeState} ({(activeState == "failed" ? GetProperty("Result") : subState)})";
         return new ServiceStatus(
             state, description, int.TryParse(GetProperty("NRestarts"), CultureInfo.InvariantCulture, out var restarts) ? restarts : 0)
         {
-            WasStoppedInOrder = activeState == "inactive" && !hasJob,
+            WasStoppedInOrder = !hasJob
+                && (activeState == "inactive" || (state == ServiceState.Exiting && GetProperty("Result") == "success")),
         };
     }
 }
