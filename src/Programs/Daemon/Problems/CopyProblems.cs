@@ -1,6 +1,7 @@
 using Membership.Configuration;
 using Membership.Failover;
 using Membership.KeeperContract;
+using Membership.ResourceTypes;
 
 namespace Membership.Daemon.Problems;
 
@@ -101,11 +102,15 @@ internal static class CopyProblems
         var text = sync == SyncState.CatchingUp
             ? $"The copy of {name} on {node} is catching up{cause}{FormatProgress(report, set.FindLag(copy.Node))}."
             : $"The copy of {name} on {node} does not replicate{cause}{(primaryDetail.Length > 0 ? $"; the primary reports: {primaryDetail}" : "")}.";
-        return new Problem(
-            ProblemKind.CopyBehind, subject, text,
-            sync == SyncState.CatchingUp
-                ? "Wait. Until the copy is in sync, it cannot take over."
-                : $"Check the replication link between {node} and {facts.NameOf(primary.Node)}. Until the copy is in sync, it cannot take over.")
+        var link = $"the replication link between {node} and {facts.NameOf(primary.Node)}";
+
+        // PostgreSQL reports a failed connection. Without one, the copy is busy: it archives, starts or replays its log.
+        var isBusy = set.Spec.Capabilities is ResourceDescriptor<PostgresSettings>
+            && !report.Conditions.HasFlag(CopyConditions.CannotConnect);
+        var advice = sync == SyncState.CatchingUp ? $"If it makes no progress, check the disk of {node} and {link}."
+            : isBusy ? $"The cluster connects it to the primary as soon as it is ready. If this lasts, read the keeper's log on {node}."
+            : $"Check {link}.";
+        return new Problem(ProblemKind.CopyBehind, subject, text, $"It cannot take over until it is in sync. {advice}")
         { SuggestedCommand = $"mbr resource show {name}", ListedAfter = BehindListedAfter };
     }
 
