@@ -237,8 +237,12 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects, IKeeperL
     public void FailResource(string name)
     {
         FailingResources.Add(name);
-        ReportEnded(name, _heldResources[name].StartNumber, hasFailed: true, leaseEnded: false, "exit status 1");
+        CrashOnce(name);
     }
+
+    /// <summary>Ends a running resource with a failure. Its next start succeeds.</summary>
+    public void CrashOnce(string name) =>
+        ReportEnded(name, _heldResources[name].StartNumber, hasFailed: true, leaseEnded: false, "exit status 1");
 
     /// <summary>Makes the keeper report that a resource is running normally again.</summary>
     public void ReportResourceRecovered(string name) => ReportStarted(name, _heldResources[name].StartNumber);

@@ -1,6 +1,7 @@
 using Membership.Daemon.Problems;
 using Membership.Daemon.Resources;
 using Membership.Failover;
+using Membership.Failover.Tests;
 using Membership.Links;
 using static Membership.Daemon.Tests.Problems.ProblemFactsBuilder;
 using ProblemLevel = Membership.V1.ProblemLevel;
@@ -35,6 +36,30 @@ public sealed class FailureProblemsTests
 
         Assert.Equal(ProblemLevel.Warning, Detect()?.Level);
         Assert.Equal("web failed on n1: exit 1. It has failed at least 8 times.", Detect()?.Text);
+    }
+
+    [Fact]
+    public void Crashes_stay_a_warning_through_the_failovers_and_retries_of_the_real_table_until_they_are_cleared()
+    {
+        var cluster = new FailoverTestCluster(2, "web");
+        cluster[2].StatePublished = state => _history.Add(state, 1, cluster.Now);
+        cluster.FormViews([1, 2]);
+        cluster.RunForSeconds(5);
+
+        for (var crashes = 1; crashes <= 24; crashes++)
+        {
+            cluster[cluster.StatusOf("web").Owner!.Value.Value].CrashOnce("web");   // not null: it is running
+            cluster.Settle();
+            if (cluster.StatusOf("web").State == ResourceState.Failed) cluster.RunForSeconds(1 << (crashes / 8));   // the retry pause
+            cluster.RunForSeconds(3);
+            _now = cluster.Now;
+            Assert.Equal(crashes < 3 ? ProblemLevel.Note : ProblemLevel.Warning, Detect()?.Level);
+        }
+
+        Assert.Empty(cluster.StatusOf("web").Failures);
+        Assert.EndsWith("It has failed at least 24 times.", Detect()?.Text, StringComparison.Ordinal);
+        cluster.ActOnResource("web", ResourceAction.Clear);
+        Assert.Null(Detect());
     }
 
     [Theory]
