@@ -1,6 +1,7 @@
 using Membership.Cli.Problems;
 using Membership.Cli.Status;
 using Membership.Client;
+using Membership.Text;
 using Membership.V1;
 
 namespace Membership.Cli.Checks;
@@ -9,17 +10,13 @@ namespace Membership.Cli.Checks;
 internal static class ClusterChecks
 {
     /// <summary>
-    /// The problem kind of a node that cannot write to its disk. Such a node is still a member but stops at the next cluster change.
-    /// </summary>
-    private const string DiskFullProblemKind = "disk-full";
-
-    /// <summary>
     /// Checks quorum. The result is critical if quorum is lost or there are fewer than <paramref name="critical"/> spare votes. It is a
     /// warning if there are fewer than <paramref name="warning"/> spare votes, or if a node is missing or about to stop.
     /// </summary>
     public static CheckResult CheckQuorum(Quorum quorum, ProblemList problems, long warning, long critical)
     {
-        var stopping = problems.Visible.Where(static problem => ProblemList.GetKind(problem) == DiskFullProblemKind).ToList();
+        // A node with a full disk is still a member, but stops at the next cluster change.
+        var stopping = problems.Visible.Where(static problem => ProblemKind.DiskFull.Matches(problem.Id)).ToList();
         var spareVotes = (double)quorum.Votes - quorum.VotesNeeded;
         var missing = quorum.Members.Where(static member => !member.Present).Select(static member => member.Name).ToList();
         var state = !quorum.Quorate || spareVotes < critical ? CheckState.Critical

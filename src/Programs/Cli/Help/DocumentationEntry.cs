@@ -1,3 +1,5 @@
+using Membership.Text;
+
 namespace Membership.Cli.Help;
 
 /// <summary>The explanation of a log event or a kind of problem. Its texts are <see cref="ReferenceMarkdown"/>.</summary>
@@ -7,6 +9,9 @@ namespace Membership.Cli.Help;
 /// <param name="Fix">The suggested fix, or empty if no action is needed.</param>
 internal sealed record DocumentationEntry(string Name, string Level, string Meaning, string Fix = "")
 {
+    public static DocumentationEntry From(ProblemKind kind) =>
+        new(kind.Name, string.Join(", ", kind.Levels).ToLowerInvariant(), kind.Meaning, kind.Fix);
+
     /// <summary>Returns the entry as <c>mbr explain</c> prints it.</summary>
     public DocumentationEntry ToPlainText() =>
         this with { Meaning = ReferenceMarkdown.ToPlainText(Meaning), Fix = ReferenceMarkdown.ToPlainText(Fix) };

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Membership.Text;
 
 namespace Membership.Cli.Help;
 
@@ -16,7 +17,7 @@ internal static class ExplainCommand
         };
         code.CompletionSources.Add(static _ =>
             ErrorCatalogue.All.Select(static entry => entry.Code)
-                .Concat(ProblemCatalogue.All.Select(static row => row.Name))
+                .Concat(ProblemKind.All.Select(static row => row.Name))
                 .Select(static key => new System.CommandLine.Completions.CompletionItem(key)));
         var json = new Option<bool>("--json") { Description = "Write JSON instead of text." };
         var command = new Command(
@@ -43,7 +44,7 @@ internal static class ExplainCommand
         else if (logEvent is not null)
             PrintEntry(
                 "event", key, logEvent, error is null ? "" : $"\n  (for the unrelated error {error.Code}, run: mbr explain {error.Code})");
-        else if (Find(ProblemCatalogue.All, key.Split(':')[0]) is { } problem)
+        else if (Find(ProblemKind.All.Select(DocumentationEntry.From), key.Split(':')[0]) is { } problem)
             PrintEntry("problem", key.Split(':')[0], problem, "");
         else if (error is not null)
             host.Out.WriteLine(

@@ -1,5 +1,4 @@
 using Membership.Configuration;
-using Membership.Daemon.Problems;
 
 namespace Membership.Daemon.Alerts;
 

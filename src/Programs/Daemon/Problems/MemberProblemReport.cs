@@ -54,7 +54,7 @@ internal sealed record MemberProblemReport(
             var problem = new V1.Problem
             {
                 Id = $"{kind.Name}:{from.Value}",
-                Level = kind.Levels[0],
+                Level = (ProblemLevel)kind.Levels[0],
                 About = $"{from.Value}",
                 Text = $"The problem report from node {from.Value} cannot be parsed.",
                 Next = "Run mbr status on that node.",

@@ -27,7 +27,7 @@ internal static class NoteMerger
         return text == problem.Text
             ? null
             : new NotePattern(
-                ProblemKind.GetKindName(problem), problem.HiddenMs > 0, text, ReplaceName(problem.Next, node), problem.Command);
+                ProblemKind.GetKindName(problem.Id), problem.HiddenMs > 0, text, ReplaceName(problem.Next, node), problem.Command);
     }
 
     private static V1.Problem Combine(NotePattern pattern, IEnumerable<V1.Problem> same)

@@ -12,7 +12,7 @@ internal sealed record Problem(ProblemKind Kind, string Subject, ProblemLevel Le
 {
     /// <summary>Creates a problem with the default level of its kind.</summary>
     public Problem(ProblemKind kind, string subject, string text, string nextStep)
-        : this(kind, subject, kind.Levels[0], text, nextStep)
+        : this(kind, subject, (ProblemLevel)kind.Levels[0], text, nextStep)
     {
     }
 

@@ -133,5 +133,5 @@ internal sealed class ProblemMonitor(
     }
 
     private static HashSet<string> GetDiskFullNodes(IEnumerable<V1.Problem> problems) =>
-        [.. problems.Where(ProblemKind.DiskFull.Matches).Select(static problem => problem.About)];
+        [.. problems.Where(static problem => ProblemKind.DiskFull.Matches(problem.Id)).Select(static problem => problem.About)];
 }

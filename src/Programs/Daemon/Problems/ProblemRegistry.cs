@@ -331,7 +331,7 @@ internal sealed class ProblemRegistry(NodeId self, TimeProvider time)
     {
         foreach (var (node, last) in _lastReports)
         {
-            foreach (var problem in last.Problems.Where(static each => Array.Exists(DiskKinds, kind => kind.Matches(each))))
+            foreach (var problem in last.Problems.Where(static each => Array.Exists(DiskKinds, kind => kind.Matches(each.Id))))
             {
                 var dated = new V1.Problem(problem) { Text = $"Last report before {problem.About} went away: {problem.Text}" };
                 MergeReportedProblem(all, node, dated, time.GetElapsedTime(last.ReceivedAt));

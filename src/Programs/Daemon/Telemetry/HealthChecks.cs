@@ -1,5 +1,4 @@
 using System.Globalization;
-using Membership.Daemon.Problems;
 using Membership.Daemon.Views;
 using Membership.Grpc.Server.Services;
 using Membership.Web;
@@ -102,7 +101,7 @@ internal static class HealthChecks
     {
         var self = snapshot.Identity.Self.Id.Value;
         var found = snapshot.Problems
-            .Where(problem => problem.HiddenMs == 0 && problem.ToldBy.Contains(self) && kinds.Any(kind => kind.Matches(problem)))
+            .Where(problem => problem.HiddenMs == 0 && problem.ToldBy.Contains(self) && kinds.Any(kind => kind.Matches(problem.Id)))
             .ToList();
         var details = found.Take(ProblemsPerDetailMax).Select(problem => (showsReasons ? problem : Redaction.Redact(problem)).Text);
         return new HealthCheckOutcome(name, found.Count == 0, found.Count == 0 ? healthyText : string.Join(' ', details));

@@ -1,6 +1,5 @@
 using System.Globalization;
 using Membership.Daemon.Metrics;
-using Membership.Daemon.Problems;
 using Membership.Daemon.Views;
 using Membership.Links;
 
@@ -302,7 +301,7 @@ internal static class MetricTable
         s.Problems.Where(static problem => problem.HiddenMs == 0)
             .Select(static problem =>
                 Sample.Create(
-                    1, new Label("about", problem.About), new Label("kind", ProblemKind.GetKindName(problem)),
+                    1, new Label("about", problem.About), new Label("kind", ProblemKind.GetKindName(problem.Id)),
                     new Label("level", problem.Level.ToString().ToLowerInvariant())));
 
     private static IEnumerable<Sample> MemberSamples(TelemetrySnapshot s) =>

@@ -1,5 +1,6 @@
 using Membership.Cli.Help;
 using Membership.Cli.Run;
+using Membership.Text;
 using static Membership.Manual.GeneratedRegion;
 
 namespace Membership.Cli.Tests.Docs;
@@ -41,9 +42,11 @@ public sealed class GeneratedPagesTests
     [Fact]
     public void Problems_are_current()
     {
-        var rows = from kind in ProblemCatalogue.All select new[] { FormatAnchor(kind.Name), kind.Level, kind.Meaning, kind.Fix };
+        var rows =
+            from kind in ProblemKind.All.Select(DocumentationEntry.From)
+            select new[] { FormatAnchor(kind.Name), kind.Level, kind.Meaning, kind.Fix };
 
-        AssertCurrent("reference/problems.md", nameof(ProblemCatalogue), FormatTable(["kind", "level", "meaning", "how to fix it"], rows));
+        AssertCurrent("reference/problems.md", nameof(ProblemKind), FormatTable(["kind", "level", "meaning", "how to fix it"], rows));
     }
 
     [Fact]

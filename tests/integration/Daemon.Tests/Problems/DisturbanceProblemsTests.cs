@@ -1,4 +1,3 @@
-using Membership.Daemon.Problems;
 using Membership.Daemon.Views;
 using Membership.Links;
 using Membership.Node;

@@ -1,5 +1,4 @@
 using System.Net;
-using Membership.Daemon.Problems;
 using Membership.Daemon.Tests.Telemetry;
 using Membership.V1;
 using Membership.Web;
