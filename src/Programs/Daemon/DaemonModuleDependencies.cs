@@ -8,6 +8,7 @@ using Membership.Daemon.Metrics;
 using Membership.Daemon.Nodes;
 using Membership.Daemon.Problems;
 using Membership.Daemon.Reconfiguration;
+using Membership.Daemon.Reports;
 using Membership.Daemon.Views;
 using Membership.Daemon.Witness.Client;
 using Membership.Failover;
@@ -47,6 +48,8 @@ internal sealed record DaemonModuleDependencies
 
     /// <summary>Locks the keeper directory until the daemon exits, or throws <see cref="DaemonStartException"/>.</summary>
     public required Func<KeeperFiles> OpenKeeperDirectory { get; init; }
+
+    public required MemberReports Reports { get; init; }
 
     public required ProblemRegistry Problems { get; init; }
 

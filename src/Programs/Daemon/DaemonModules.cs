@@ -1,4 +1,5 @@
 using Membership.Configuration;
+using Membership.Daemon.Access;
 using Membership.Daemon.Alerts;
 using Membership.Daemon.Checkpoints;
 using Membership.Daemon.Configuration;
@@ -61,8 +62,11 @@ internal sealed class DaemonModules
         var store = new BundleStore(node.StateDirectory);
         var edits = new LocalEdits(parts.ConfigurationSource, store, reload);
         var logins = new LoginSessionsFile(node.StateDirectory, parts.Access.AccessControl.Logins, node.Counters.RecordDiskError);
+        logins.Restore();
+        parts.Access.AccessControl.Logins.ShareThrough(parts.Reports);
+        parts.Reports.Exchanged += logins.SaveIfChanged;
         var disk = DiskProbe.Create(node.StateDirectory, node.Counters.RecordDiskError);
-        var problems = CreateProblemMonitor(reload, edits, logins, disk);
+        var problems = CreateProblemMonitor(reload, edits, disk);
         _membership = CreateMembershipApi(problems, slowClients, leaving);
         _groups = CreateGroupApi(slowClients, fastPath, leaving);
         var operations = new ResourceOperationSubmitter(RingHost, records.Resources, records.Operations, TimeProvider.System);
@@ -180,7 +184,7 @@ internal sealed class DaemonModules
         ];
     }
 
-    private ProblemMonitor CreateProblemMonitor(ConfigurationReloader reload, LocalEdits edits, LoginSessionsFile logins, DiskProbe disk)
+    private ProblemMonitor CreateProblemMonitor(ConfigurationReloader reload, LocalEdits edits, DiskProbe disk)
     {
         var (node, records) = (_parts.DaemonContext, _parts.RingRecords);
         var ring = new RingSnapshotSource<RingSnapshot>(
@@ -188,18 +192,18 @@ internal sealed class DaemonModules
                 loop => RingSnapshot.Capture(loop, records.States, _parts.RingMetrics, CurrentConfiguration.Value), cancel),
             TimeProvider.System);
         var hidden = new HiddenProblemsFile(node.StateDirectory, node.Counters.RecordDiskError);
-        _parts.Problems.RestoreHidden(hidden.Read());
-        logins.Restore();
-        _parts.Problems.ShareLogins(_parts.Access.AccessControl.Logins);
+        _parts.Problems.Hidden.Merge(hidden.Read());
+        _parts.Reports.Exchanged += () => hidden.SaveIfChanged(_parts.Problems.Hidden.Entries);
         var inspector = new HostInspector(StartupConfiguration.FilePath, node.StateDirectory, TimeProvider.System);
         var facts = new ProblemFactsCollector(
             Self, CurrentConfiguration, ring, records.QuorumStates, records.Resources, _parts.Keeper.Status, _parts.Keeper.Fencing,
-            SampleProcess, inspector, node.QuorumFormatter, _parts.Problems, reload, _parts.CommandLine.AllowFaultInjection)
+            SampleProcess, inspector, node.QuorumFormatter, _parts.Problems, _parts.Reports, reload,
+            _parts.CommandLine.AllowFaultInjection)
         { Disk = disk, NextStart = new NextStartInspector(Self, _parts.ConfigurationSource, reload, edits) };
-        return new ProblemMonitor(RingHost, _parts.Problems, facts.CollectAsync, TimeProvider.System, hidden, facts.GetLocalStateHash)
+        return new ProblemMonitor(
+            RingHost, _parts.Problems, _parts.Reports, facts.CollectAsync, TimeProvider.System, facts.GetLocalStateHash)
         {
             WrongKeys = new WrongKeyLog(Logger, Self.Name),
-            Logins = logins,
         };
     }
 
@@ -210,8 +214,8 @@ internal sealed class DaemonModules
         var directory = _parts.DaemonContext.StateDirectory;
         var waiting = new WaitingAlertsFile(directory, error => Log.StateDirectoryWarning(Logger, directory, error));
         var dispatcher = new AlertDispatcher(
-            Self.Id, CurrentConfiguration, () => reload.LastValidFile.Alerts, _parts.Problems, _parts.RingRecords.QuorumStates, transport,
-            waiting, Logger, time);
+            Self.Id, CurrentConfiguration, () => reload.LastValidFile.Alerts, _parts.Problems, _parts.Reports,
+            _parts.RingRecords.QuorumStates, transport, waiting, Logger, time);
         _parts.HistoryRecorder.Recorded += dispatcher.OnRecorded;
         return [dispatcher, new AlertApi(dispatcher)];
 

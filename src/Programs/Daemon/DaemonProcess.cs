@@ -13,6 +13,7 @@ using Membership.Daemon.Metrics;
 using Membership.Daemon.Nodes;
 using Membership.Daemon.Problems;
 using Membership.Daemon.Reconfiguration;
+using Membership.Daemon.Reports;
 using Membership.Daemon.Resources.Consumers;
 using Membership.Daemon.Ring;
 using Membership.Daemon.State;
@@ -69,6 +70,7 @@ internal sealed class DaemonProcess
     private readonly GroupEventLog _groupLog = new();
     private readonly LockEventRouter _lockEventRouter = new();
     private readonly RingEventStores _records;
+    private readonly MemberReports _reports;
     private readonly ProblemRegistry _problems;
     private readonly RingEventLogger _ringLog;
     private readonly SystemdNotifier _serviceManager;
@@ -92,7 +94,8 @@ internal sealed class DaemonProcess
         _records = new RingEventStores(
             new DeliveryLog(), views, new QuorumHistory(views), new PendingChanges(), new GroupEventRouter(self.Id, _groupLog),
             new ReceiptTable(configuration.Ring.MessageBytesMax), new MembershipStatusTracker(self.Id));
-        _problems = new ProblemRegistry(self.Id, TimeProvider.System);
+        _reports = new MemberReports(self.Id, TimeProvider.System);
+        _problems = ProblemRegistry.Create(self.Id, TimeProvider.System, _reports);
         _ringLog = new RingEventLogger(_logger, self.Name, _currentConfiguration, TimeProvider.System);
         _historyFile = new HistoryFile(commandLine.StateDirectory, _counters.RecordDiskError);
         _history = new HistoryRecorder(self.Id, _currentConfiguration, _historyFile, TimeProvider.System);
@@ -167,7 +170,8 @@ internal sealed class DaemonProcess
         if (state.QuorumRecord is { } record) feed.QuorumPersisted(record);
         using var keeper = new LocalKeeper(_startupConfiguration.NeedsKeeper ? OpenKeeperDirectory() : null);
         var observer = new RingObserver(
-            _self.Id, incarnation.ShortId, _records, OnRingEvent, feed, keeper, _lockEventRouter, _configurationSignals, _problems)
+            _self.Id, incarnation.ShortId, _records, OnRingEvent, feed, keeper, _lockEventRouter, _configurationSignals, _problems,
+            _reports)
         {
             RecordResources = _history.RecordResources,
             Expelled = OnExpelled,
@@ -197,6 +201,7 @@ internal sealed class DaemonProcess
             Keeper = keeper,
             KeeperDirectory = KeeperDirectory,
             OpenKeeperDirectory = OpenKeeperDirectory,
+            Reports = _reports,
             Problems = _problems,
             ConfigurationSignals = _configurationSignals,
             HistoryRecorder = _history,

@@ -4,6 +4,7 @@ using Membership.Daemon.Locks;
 using Membership.Daemon.Metrics;
 using Membership.Daemon.Problems;
 using Membership.Daemon.Reconfiguration;
+using Membership.Daemon.Reports;
 using Membership.Daemon.Ring;
 using Membership.Daemon.Witness.Client;
 using Membership.Distribution;
@@ -29,7 +30,8 @@ internal sealed class RingObserver(
     LocalKeeper? keeper = null,
     LockEventRouter? locks = null,
     ConfigurationSignals? configuration = null,
-    ProblemRegistry? problems = null) : IRingObserver
+    ProblemRegistry? problems = null,
+    MemberReports? reports = null) : IRingObserver
 {
     /// <summary>The ring metrics that this observer collects for telemetry.</summary>
     public RingMetrics Metrics { get; } = new(self, () => keeper?.Status.IsResponding);
@@ -79,7 +81,7 @@ internal sealed class RingObserver(
         if (!view.IsTransitional) records.States.OnViewInstalled(view, _now);
         if (!_isDeparting) witness?.InstallView(view);
         if (!view.IsTransitional) keeper?.ConfirmedDown?.Remove([.. view.Members.Select(static member => member.Node)]);
-        if (!view.IsTransitional) problems?.SetMembers([.. view.Members.Select(static member => member.Node)]);
+        if (!view.IsTransitional) reports?.SetMembers([.. view.Members.Select(static member => member.Node)]);
         configuration?.NotifyChanged();
         _viewInstalled = true;
         Metrics.RecordViewInstalled(view, _now);
@@ -156,7 +158,7 @@ internal sealed class RingObserver(
 
     public void OnLockEvent(in LockEvent lockEvent) => locks?.NotifyClient(lockEvent, _wakeups);
 
-    public void ProblemReportReceived(NodeId from, ReadOnlySpan<byte> report) => problems?.ReceiveReport(from, report.ToArray());
+    public void ProblemReportReceived(NodeId from, ReadOnlySpan<byte> report) => reports?.Receive(from, report.ToArray());
 
     public void ClusterStopRequested(NodeId from) => StopRequested?.Invoke(from);
 

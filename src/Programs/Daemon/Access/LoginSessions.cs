@@ -1,13 +1,14 @@
 using System.Security.Cryptography;
 using System.Text;
 using Membership.Configuration;
+using Membership.Daemon.Reports;
 using Membership.V1;
 
 namespace Membership.Daemon.Access;
 
 /// <summary>The sessions of the web page in the whole cluster, and this node's unused login links. Thread-safe.</summary>
 /// <remarks>
-/// The members exchange their sessions in their problem reports. A session never changes except that it is revoked, and a revocation
+/// The members exchange their sessions in their reports. A session never changes except that it is revoked, and a revocation
 /// wins every merge, so all nodes reach the same state in whatever order the reports arrive.
 /// </remarks>
 internal sealed class LoginSessions(TimeProvider time)
@@ -51,6 +52,15 @@ internal sealed class LoginSessions(TimeProvider time)
     }
 
     private long Now => time.GetUtcNow().ToUnixTimeMilliseconds();
+
+    /// <summary>Includes the sessions in this node's reports, and merges those of the other members.</summary>
+    public void ShareThrough(MemberReports reports)
+    {
+        reports.Writing += report => report.Logins.Add(All);
+        reports.Received += report => Merge(report.Logins);
+        Changed += () => reports.Schedule(isUrgent: true);
+        CollectReports = reports.HaveAllReported;
+    }
 
     /// <summary>Returns the code of a new link for the user and role of a session, or null if a limit is reached.</summary>
     public string? CreateLink(LoginSession session)

@@ -3,6 +3,7 @@ using Membership.Configuration;
 using Membership.Daemon.Configuration;
 using Membership.Daemon.History;
 using Membership.Daemon.Problems;
+using Membership.Daemon.Reports;
 using Membership.Daemon.Views;
 using Membership.Links;
 using Membership.V1;
@@ -12,10 +13,11 @@ namespace Membership.Daemon.Alerts;
 
 /// <summary>Feeds <see cref="AlertPlanner"/> once a second and carries out its decisions. The loop never waits for a receiver.</summary>
 /// <param name="getReceivers">Returns the receivers in the configuration file as it was last loaded.</param>
-/// <param name="problems">Provides the problem list, and carries the reports between the members.</param>
+/// <param name="problems">Provides the problem list.</param>
+/// <param name="reports">Carries the receipts and episodes between the members.</param>
 internal sealed class AlertDispatcher(
     NodeId self, CurrentConfiguration current, Func<IReadOnlyList<AlertReceiver>> getReceivers, ProblemRegistry problems,
-    QuorumHistory quorum, AlertTransport transport, WaitingAlertsFile file, ILogger logger, TimeProvider time)
+    MemberReports reports, QuorumHistory quorum, AlertTransport transport, WaitingAlertsFile file, ILogger logger, TimeProvider time)
     : IDaemonModule, IAlertEffects
 {
     private static readonly TimeSpan TickInterval = TimeSpan.FromSeconds(1);
@@ -25,6 +27,7 @@ internal sealed class AlertDispatcher(
     private readonly List<(string Receiver, int EventCount, Task<string?> Result)> _deliveries = [];
     private readonly Dictionary<string, string?> _loggedErrors = [];
     private volatile IReadOnlyDictionary<string, NodeId> _firstSenders = new Dictionary<string, NodeId>();
+    private volatile AlertReport? _report;
     private CancellationToken _stopping;
 
     public string LocalNodeName => current.GetDisplayName(self);
@@ -58,11 +61,16 @@ internal sealed class AlertDispatcher(
     void IAlertEffects.Dropped(AlertReceiver receiver, int count) =>
         AlertLog.Dropped(logger, LocalNodeName, Plural.Format(count, "event"), receiver.Name);
 
-    void IAlertEffects.Publish(AlertReport? report, bool isUrgent) => problems.ShareAlerts(report, isUrgent);
+    void IAlertEffects.Publish(AlertReport? report, bool isUrgent)
+    {
+        _report = report;
+        if (isUrgent) reports.Schedule(isUrgent);
+    }
 
     private async Task RunAsync(CancellationToken cancellationToken)
     {
         _stopping = cancellationToken;
+        reports.Writing += report => report.Alerts = _report;
         var planner = new AlertPlanner(new AlertSender(self, time.GetUtcNow().ToUnixTimeMilliseconds()), this);
         var (timer, start) = (new HousekeepingTimer(TickInterval, time), time.GetTimestamp());
         await Task.Yield();   // a hung disk must not delay the start of other modules
@@ -97,7 +105,7 @@ internal sealed class AlertDispatcher(
         while (_observed.TryDequeue(out var alert)) events.Add(alert);
         var receivers = Receivers;
         if (receivers.Count == 0 && _firstSenders.Count == 0) return;   // without alerts, an idle daemon does no work here
-        planner.Tick(new AlertInputs(now, time.GetUtcNow(), receivers, problems.ReadAlertReports())
+        planner.Tick(new AlertInputs(now, time.GetUtcNow(), receivers, reports.ReadPart(static report => report.Alerts))
         {
             Events = events,
             Saved = saved,

@@ -1,8 +1,10 @@
 using Membership.Configuration;
 using Membership.Daemon.Configuration;
+using Membership.Daemon.Distribution;
 using Membership.Daemon.Keeper;
 using Membership.Daemon.Metrics;
 using Membership.Daemon.Reconfiguration;
+using Membership.Daemon.Reports;
 using Membership.Daemon.Resources;
 using Membership.Daemon.State;
 using Membership.Daemon.Views;
@@ -17,7 +19,8 @@ namespace Membership.Daemon.Problems;
 /// <param name="process">Samples measurements of this process.</param>
 /// <param name="hostInspector">Collects facts about this host.</param>
 /// <param name="formatter">Formats quorum messages and replaces node ids in them with node names.</param>
-/// <param name="registry">Provides the clock offsets of the other members.</param>
+/// <param name="registry">Provides the failed alerts.</param>
+/// <param name="reports">Provides the clock offsets of the other members, and which of them are managed.</param>
 /// <param name="reload">Provides the configuration file as it was last loaded.</param>
 /// <param name="allowsFaults">True if this daemon allows fault injection.</param>
 internal sealed class ProblemFactsCollector(
@@ -32,11 +35,13 @@ internal sealed class ProblemFactsCollector(
     HostInspector hostInspector,
     QuorumProtoMapper formatter,
     ProblemRegistry registry,
+    MemberReports reports,
     ConfigurationReloader reload,
     bool allowsFaults)
 {
     private readonly ConfigurationComparisonCache<bool> _isFileChanged = new();
     private readonly ConfigurationComparisonCache<IReadOnlyList<string>> _secretFiles = new();
+    private readonly ManagedMembers _managed = new(self.Id, reports);
 
     /// <summary>Null if the node has no state directory.</summary>
     public DiskProbe? Disk { get; init; }
@@ -64,8 +69,7 @@ internal sealed class ProblemFactsCollector(
         var activeConfiguration = ring?.Configuration ?? configuration.Value;
         var hostFacts = hostInspector.CollectFacts(activeConfiguration);
         var directory = new Settings.ManagedDirectory(reload.LastValidFile.FilePath);
-        var managed = registry.ReadManagedReports().ToDictionary();
-        if (directory.IsManaged) managed[self.Id] = new() { BackupUnixMs = directory.ReadBackupDate()?.ToUnixTimeMilliseconds() ?? 0 };
+        var managed = _managed.Update(ManagedMembers.Describe(directory));
         return new ProblemFacts(
             activeConfiguration, self, ring, isFresh, quorumStates.Current?.State ?? ring?.Quorum, resources.Current,
             process(), formatter)
@@ -97,7 +101,8 @@ internal sealed class ProblemFactsCollector(
                 .ToDictionary(static name => name, name => fencing.GetLastResult(name)!.UnresponsiveDevices!),
             LatePowerOffs = fencing.LatePowerOffs.DelaysByNode,
             HostNameFaults = configuration.ResolvedNames.Faults,
-            ClockOffsets = registry.ClockOffsets,
+            ClockOffsets = reports.ReadLatest().Where(static each => each.Value.ClockOffset is not null)
+                .ToDictionary(static each => each.Key, static each => each.Value.ClockOffset.GetValueOrDefault()),
             AlertFailures = registry.AlertFailures,
             AllowsFaultInjection = allowsFaults,
         };

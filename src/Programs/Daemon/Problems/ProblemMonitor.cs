@@ -1,3 +1,4 @@
+using Membership.Daemon.Reports;
 using Membership.Daemon.Ring;
 using Membership.Daemon.Views;
 using Membership.Grpc.Server;
@@ -5,7 +6,7 @@ using Microsoft.AspNetCore.Routing;
 
 namespace Membership.Daemon.Problems;
 
-/// <summary>Keeps the problem list up to date and reports locally observed problems to the other members.</summary>
+/// <summary>Keeps the problem list up to date and paces the exchange of the members' reports.</summary>
 /// <remarks>
 /// The detectors run within a second of a change, and otherwise only occasionally, so that an idle daemon uses almost no CPU. A large
 /// cluster runs them less often, because every member merges the reports of all others, and a disturbance changes all reports at once.
@@ -14,16 +15,15 @@ namespace Membership.Daemon.Problems;
 /// <param name="registry">The problem list to update.</param>
 /// <param name="collectFacts">Collects the current facts.</param>
 /// <param name="time">The clock that schedules the checks.</param>
-/// <param name="file">Persists the hidden problems. If null, they are not persisted.</param>
 /// <param name="getLocalStateHash">
 /// Returns a hash of local state; a new value triggers an immediate evaluation. If null, local state is not polled.
 /// </param>
 internal sealed class ProblemMonitor(
     RingHost host,
     ProblemRegistry registry,
+    MemberReports reports,
     Func<CancellationToken, Task<ProblemFacts>> collectFacts,
     TimeProvider time,
-    HiddenProblemsFile? file = null,
     Func<int>? getLocalStateHash = null) : IDaemonModule
 {
     private static readonly TimeSpan TickInterval = TimeSpan.FromSeconds(1);
@@ -40,9 +40,6 @@ internal sealed class ProblemMonitor(
 
     /// <summary>Logs key mismatches. If null, they are only listed.</summary>
     public WrongKeyLog? WrongKeys { get; init; }
-
-    /// <summary>Saves the sessions of the web page that the reports have brought. If null, they are not saved.</summary>
-    public LoginSessionsFile? Logins { get; init; }
 
     /// <summary>Returns the current ring snapshot, the problem list (most severe first) and the forecast for the next failure.</summary>
     /// <exception cref="RingStoppedException">The ring thread has ended.</exception>
@@ -102,34 +99,26 @@ internal sealed class ProblemMonitor(
         WrongKeys?.OnProblemsDetected(detected);
         var problems = registry.RebuildProblemList(detected);
         await ReportAsync(facts, detected, cancellationToken);
-        SaveSharedState();
+        reports.CompleteExchange();
         await _forecaster.GetForecastAsync(facts, GetDiskFullNodes(problems), isRequested: false, cancellationToken);
     }
 
-    /// <summary>Reports also carry hidden problems and the web page's sessions, which must not wait for an evaluation.</summary>
+    /// <summary>The other parts of the reports must not wait for an evaluation.</summary>
     private async Task ExchangeUrgentReportsAsync(CancellationToken cancellationToken)
     {
-        registry.ReadReports();
-        if (registry.IsReportUrgent)
+        if (reports.IsDue)
         {
             var facts = await collectFacts(cancellationToken);
             await ReportAsync(facts, ProblemDetectors.DetectAll(facts), cancellationToken);
         }
 
-        SaveSharedState();
+        reports.CompleteExchange();
     }
 
-    private async Task ReportAsync(ProblemFacts facts, IEnumerable<Problem> detected, CancellationToken cancellationToken)
+    private Task ReportAsync(ProblemFacts facts, IEnumerable<Problem> detected, CancellationToken cancellationToken)
     {
-        if (registry.BuildReport(detected, facts.ManagedMembers.GetValueOrDefault(facts.Self.Id)) is { } report
-            && !await host.InvokeAsync(loop => loop.Node.Report(loop.Now, report, loop), cancellationToken))
-            registry.ScheduleReportRetry(retrySoon: facts.Quorum is { OutdatedMembers.Count: 0, RefusedMembers.Count: 0 });
-    }
-
-    private void SaveSharedState()
-    {
-        file?.SaveIfChanged(registry.HiddenEntries);
-        Logins?.SaveIfChanged();
+        registry.Publish(detected);
+        return reports.SendAsync(host, facts.Quorum is { OutdatedMembers.Count: 0, RefusedMembers.Count: 0 }, cancellationToken);
     }
 
     private static HashSet<string> GetDiskFullNodes(IEnumerable<V1.Problem> problems) =>

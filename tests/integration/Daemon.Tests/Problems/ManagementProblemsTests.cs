@@ -1,4 +1,6 @@
+using Membership.Daemon.Distribution;
 using Membership.Daemon.Problems;
+using Membership.Daemon.Reports;
 using Membership.Daemon.Views;
 using Membership.Distribution;
 using Membership.Links;
@@ -48,7 +50,8 @@ public sealed class ManagementProblemsTests
     {
         _cluster.Resources = CreateFailoverState() with { NodesWithOtherConfiguration = [NodeIdAt(0), NodeIdAt(1), NodeIdAt(2)] };
 
-        var problem = Assert.Single(new ProblemRegistry(NodeIdAt(0), TimeProvider.System).RebuildProblemList(Detect(Day, 2 * Day, Day)));
+        var problem = Assert.Single(
+            new ReportingMember(NodeIdAt(0), TimeProvider.System).Registry.RebuildProblemList(Detect(Day, 2 * Day, Day)));
 
         Assert.Equal(("backups-differ:lab", ProblemLevel.Critical), (problem.Id, problem.Level));
         Assert.StartsWith("No services are running, because the nodes were restored", problem.Text, StringComparison.Ordinal);
@@ -66,12 +69,14 @@ public sealed class ManagementProblemsTests
     [Fact]
     public void Members_learn_when_a_node_opts_in_or_out()
     {
-        ProblemRegistry sender = new(NodeIdAt(0), TimeProvider.System), receiver = new(NodeIdAt(1), TimeProvider.System);
+        MemberReports sender = new(NodeIdAt(0), TimeProvider.System), receiver = new(NodeIdAt(1), TimeProvider.System);
+        ManagedMembers local = new(NodeIdAt(0), sender), remote = new(NodeIdAt(1), receiver);
 
         foreach (var managed in (ManagedNodeReport?[])[null, new(), new() { BackupUnixMs = Day }, null])
         {
-            receiver.ReceiveReport(NodeIdAt(0), Assert.IsType<byte[]>(sender.BuildReport([], managed)));
-            Assert.Equal(managed, receiver.ReadManagedReports().GetValueOrDefault(NodeIdAt(0)));
+            local.Update(managed);
+            receiver.Receive(NodeIdAt(0), Assert.IsType<byte[]>(sender.Build()));
+            Assert.Equal(managed, remote.Update(null).GetValueOrDefault(NodeIdAt(0)));
         }
     }
 

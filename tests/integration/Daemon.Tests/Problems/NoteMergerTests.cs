@@ -6,15 +6,15 @@ namespace Membership.Daemon.Tests.Problems;
 /// <summary>Tests that equal notes of several nodes are shown as one.</summary>
 public sealed class NoteMergerTests
 {
-    private readonly ProblemRegistry _registry = new(new NodeId(1), TimeProvider.System);
+    private readonly ReportingMember _local = new(new NodeId(1), TimeProvider.System);
 
     [Fact]
     public void Equal_notes_of_several_members_become_one_note_that_names_them_all()
     {
         foreach (var node in (ushort[])[10, 2])
-            _registry.ReceiveReport(new(node), new ProblemRegistry(new(node), TimeProvider.System).BuildReport(Detect(node))!);
+            _local.Reports.Receive(new(node), new ReportingMember(new(node), TimeProvider.System).BuildReport(Detect(node))!);
 
-        var note = Assert.Single(NoteMerger.Merge(_registry.RebuildProblemList(Detect(1))));
+        var note = Assert.Single(NoteMerger.Merge(_local.Registry.RebuildProblemList(Detect(1))));
 
         Assert.Equal(
             ("stalls:n1", "The daemon on each of n1, n2 and n10 stalled within the last minute because it got no CPU time.",
@@ -27,7 +27,7 @@ public sealed class NoteMergerTests
     [Fact]
     public void Warnings_and_notes_that_differ_in_more_than_the_node_stay_separate()
     {
-        var problems = _registry.RebuildProblemList(
+        var problems = _local.Registry.RebuildProblemList(
         [
             new Problem(ProblemKind.DiskFull, "n1", "The disk of n1 is full.", ""),
             new Problem(ProblemKind.DiskFull, "n2", "The disk of n2 is full.", ""),
@@ -47,13 +47,13 @@ public sealed class NoteMergerTests
     {
         Problem[] notes = [.. Detect(1), .. Detect(2), .. Detect(3)];
         IEnumerable<string> ListHidden() =>
-            _registry.RebuildProblemList(notes).Where(static note => note.HiddenMs > 0).Select(static note => note.Id).Order();
+            _local.Registry.RebuildProblemList(notes).Where(static note => note.HiddenMs > 0).Select(static note => note.Id).Order();
         Assert.Empty(ListHidden());
 
-        _registry.Hide(id, TimeSpan.FromHours(1));
+        _local.Registry.Hide(id, TimeSpan.FromHours(1));
         Assert.Equal(hidden.Split(' '), ListHidden());
 
-        _registry.Hide(id, TimeSpan.Zero);
+        _local.Registry.Hide(id, TimeSpan.Zero);
         Assert.Empty(ListHidden());
     }
 

@@ -20,17 +20,17 @@ public sealed class ProblemMonitorTests
         using var stop = new CancellationTokenSource();
         var time = new SkippingClock();
         var facts = new ProblemFactsBuilder(nodes).Facts;
-        var registry = new ProblemRegistry(facts.Self.Id, time);
+        var local = new ReportingMember(facts.Self.Id, time);
         var evaluatedAt = new List<double>();
-        var monitor = new ProblemMonitor(node.Host, registry, async _ =>
+        var monitor = new ProblemMonitor(node.Host, local.Registry, local.Reports, async _ =>
         {
             evaluatedAt.Add((time.GetUtcNow() - time.Start).TotalSeconds);
-            registry.NotifyChanged();
+            local.Registry.NotifyChanged();
             if (evaluatedAt.Count == 3) await stop.CancelAsync();
             return facts;
         }, time, getLocalStateHash: () =>
         {
-            if (isUrgent) registry.SetMembers([facts.Self.Id]);
+            if (isUrgent) local.Reports.SetMembers([facts.Self.Id]);
             return 0;
         });
 

@@ -19,11 +19,11 @@ public sealed class ProblemRegistryTests
     [Fact]
     public void Problem_keeps_its_age_when_a_number_in_its_text_changes()
     {
-        var registry = new ProblemRegistry(N1, _time);
-        registry.RebuildProblemList([DiskFullProblem("n1", "5 MiB are left")]);
+        var local = new ReportingMember(N1, _time);
+        local.Registry.RebuildProblemList([DiskFullProblem("n1", "5 MiB are left")]);
         _time.Advance(TimeSpan.FromSeconds(10));
 
-        var problem = Assert.Single(registry.RebuildProblemList([DiskFullProblem("n1", "4 MiB are left")]));
+        var problem = Assert.Single(local.Registry.RebuildProblemList([DiskFullProblem("n1", "4 MiB are left")]));
 
         Assert.Equal(("disk-full:n1", 10_000, "4 MiB are left"), (problem.Id, problem.SinceMs, problem.Text));
     }
@@ -31,79 +31,79 @@ public sealed class ProblemRegistryTests
     [Fact]
     public void Problem_with_a_delay_is_listed_once_it_has_lasted_that_long_without_interruption()
     {
-        var registry = new ProblemRegistry(N1, _time);
+        var local = new ReportingMember(N1, _time);
         var problem = new Problem(ProblemKind.ResourceDown, "db", "blocked", "wait") { ListedAfter = TimeSpan.FromSeconds(5) };
 
-        Assert.Empty(registry.RebuildProblemList([problem]));
-        Assert.True(registry.ConsumeChangeFlag());
+        Assert.Empty(local.Registry.RebuildProblemList([problem]));
+        Assert.True(local.Registry.ConsumeChangeFlag());
         _time.Advance(TimeSpan.FromSeconds(5));
-        Assert.Equal(5_000, Assert.Single(registry.RebuildProblemList([problem])).SinceMs);
-        Assert.False(registry.ConsumeChangeFlag());
+        Assert.Equal(5_000, Assert.Single(local.Registry.RebuildProblemList([problem])).SinceMs);
+        Assert.False(local.Registry.ConsumeChangeFlag());
 
-        registry.RebuildProblemList([]);
-        Assert.Empty(registry.RebuildProblemList([problem]));
+        local.Registry.RebuildProblemList([]);
+        Assert.Empty(local.Registry.RebuildProblemList([problem]));
     }
 
     [Fact]
     public void Problem_reported_by_another_member_is_listed_until_that_member_leaves()
     {
-        var (registry, other) = (new ProblemRegistry(N1, _time), new ProblemRegistry(N2, _time));
+        var (local, other) = (new ReportingMember(N1, _time), new ReportingMember(N2, _time));
         var failing = new Problem(ProblemKind.ResourceChecksFail, "web", "It fails.", "Look.") { IsObservedLocally = true };
-        registry.ReceiveReport(N2, other.BuildReport([failing])!);
+        local.Reports.Receive(N2, other.BuildReport([failing])!);
 
-        Assert.Equal("resource-checks-fail:web", Assert.Single(registry.RebuildProblemList([])).Id);
+        Assert.Equal("resource-checks-fail:web", Assert.Single(local.Registry.RebuildProblemList([])).Id);
 
-        registry.SetMembers([N1]);
+        local.Reports.SetMembers([N1]);
 
-        Assert.Empty(registry.RebuildProblemList([]));
+        Assert.Empty(local.Registry.RebuildProblemList([]));
     }
 
     [Fact]
     public void Full_disk_of_a_member_that_has_gone_stays_listed_as_the_likely_cause()
     {
-        var (registry, other) = (new ProblemRegistry(N1, _time), new ProblemRegistry(N2, _time));
-        registry.ReceiveReport(N2, other.BuildReport([DiskFullProblem("n2", "full")])!);
+        var (local, other) = (new ReportingMember(N1, _time), new ReportingMember(N2, _time));
+        local.Reports.Receive(N2, other.BuildReport([DiskFullProblem("n2", "full")])!);
 
-        registry.SetMembers([N1]);
+        local.Reports.SetMembers([N1]);
 
-        Assert.Equal("Last report before n2 went away: full", Assert.Single(registry.RebuildProblemList([])).Text);
+        Assert.Equal("Last report before n2 went away: full", Assert.Single(local.Registry.RebuildProblemList([])).Text);
     }
 
     [Fact]
     public void Report_is_sent_again_only_if_the_problems_change_or_a_member_joins()
     {
-        var registry = new ProblemRegistry(N1, _time);
+        var local = new ReportingMember(N1, _time);
 
-        Assert.NotNull(registry.BuildReport([DiskFullProblem("n1", "5 MiB are left")]));
-        Assert.Null(registry.BuildReport([DiskFullProblem("n1", "4 MiB are left")]));
-        registry.SetMembers([N1, N2]);
-        Assert.NotNull(registry.BuildReport([DiskFullProblem("n1", "4 MiB are left")]));
-        Assert.NotNull(registry.BuildReport([]));
+        Assert.NotNull(local.BuildReport([DiskFullProblem("n1", "5 MiB are left")]));
+        Assert.Null(local.BuildReport([DiskFullProblem("n1", "4 MiB are left")]));
+        local.Reports.SetMembers([N1, N2]);
+        Assert.NotNull(local.BuildReport([DiskFullProblem("n1", "4 MiB are left")]));
+        Assert.NotNull(local.BuildReport([]));
     }
 
     [Fact]
     public void Hidden_problem_reappears_on_every_member_when_the_time_expires()
     {
-        var (registry, other) = (new ProblemRegistry(N1, _time), new ProblemRegistry(N2, _time));
-        registry.RebuildProblemList([DiskFullProblem("n1", "full")]);
+        var (local, other) = (new ReportingMember(N1, _time), new ReportingMember(N2, _time));
+        local.Registry.RebuildProblemList([DiskFullProblem("n1", "full")]);
 
-        Assert.Null(registry.Hide("disk-full:n9", TimeSpan.FromHours(8)));
-        Assert.NotNull(registry.Hide("disk-full:n1", TimeSpan.FromHours(8)));
-        other.ReceiveReport(N1, registry.BuildReport([DiskFullProblem("n1", "full")])!);
+        Assert.Null(local.Registry.Hide("disk-full:n9", TimeSpan.FromHours(8)));
+        Assert.NotNull(local.Registry.Hide("disk-full:n1", TimeSpan.FromHours(8)));
+        other.Reports.Receive(N1, local.BuildReport([DiskFullProblem("n1", "full")])!);
 
-        Assert.True(Assert.Single(other.RebuildProblemList([])).HiddenMs > 0);
+        Assert.True(Assert.Single(other.Registry.RebuildProblemList([])).HiddenMs > 0);
         _time.Advance(TimeSpan.FromHours(9));
-        Assert.Equal(0, Assert.Single(other.RebuildProblemList([])).HiddenMs);
-        Assert.Equal(0, Assert.Single(registry.RebuildProblemList([DiskFullProblem("n1", "full")])).HiddenMs);
+        Assert.Equal(0, Assert.Single(other.Registry.RebuildProblemList([])).HiddenMs);
+        Assert.Equal(0, Assert.Single(local.Registry.RebuildProblemList([DiskFullProblem("n1", "full")])).HiddenMs);
     }
 
     [Fact]
     public void Problem_reported_by_two_members_is_listed_once()
     {
-        var (registry, other) = (new ProblemRegistry(N1, _time), new ProblemRegistry(N2, _time));
-        registry.ReceiveReport(N2, other.BuildReport([DiskFullProblem("n1", "the others say so")])!);
+        var (local, other) = (new ReportingMember(N1, _time), new ReportingMember(N2, _time));
+        local.Reports.Receive(N2, other.BuildReport([DiskFullProblem("n1", "the others say so")])!);
 
-        var problem = Assert.Single(registry.RebuildProblemList([DiskFullProblem("n1", "I say so")]));
+        var problem = Assert.Single(local.Registry.RebuildProblemList([DiskFullProblem("n1", "I say so")]));
 
         Assert.Equal(("I say so", 2), (problem.Text, problem.ToldBy.Count));
     }
@@ -111,40 +111,40 @@ public sealed class ProblemRegistryTests
     [Fact]
     public void Text_of_a_directly_observed_problem_wins_over_an_inferred_one()
     {
-        var (registry, other) = (new ProblemRegistry(N1, _time), new ProblemRegistry(N2, _time));
-        registry.ReceiveReport(N2, other.BuildReport([DiskFullProblem("n3", "at first hand")])!);
+        var (local, other) = (new ReportingMember(N1, _time), new ReportingMember(N2, _time));
+        local.Reports.Receive(N2, other.BuildReport([DiskFullProblem("n3", "at first hand")])!);
 
         Assert.Equal(
             "at first hand",
-            Assert.Single(registry.RebuildProblemList([DiskFullProblem("n3", "only concluded") with { IsObservedLocally = false }])).Text);
+            Assert.Single(local.Registry.RebuildProblemList([DiskFullProblem("n3", "inferred") with { IsObservedLocally = false }])).Text);
     }
 
     [Fact]
     public void Problem_becomes_critical_after_its_time_limit()
     {
-        var registry = new ProblemRegistry(N1, _time);
+        var local = new ReportingMember(N1, _time);
         var slow =
             new Problem(ProblemKind.ResourceMoving, "web", "web is being started.", "Wait.") { CriticalAfter = TimeSpan.FromMinutes(1) };
 
-        Assert.Equal(ProblemLevel.Warning, Assert.Single(registry.RebuildProblemList([slow])).Level);
+        Assert.Equal(ProblemLevel.Warning, Assert.Single(local.Registry.RebuildProblemList([slow])).Level);
         _time.Advance(TimeSpan.FromMinutes(1));
-        Assert.Equal(ProblemLevel.Critical, Assert.Single(registry.RebuildProblemList([slow])).Level);
+        Assert.Equal(ProblemLevel.Critical, Assert.Single(local.Registry.RebuildProblemList([slow])).Level);
     }
 
     [Fact]
     public void Clock_offsets_of_other_members_are_tracked_and_updated_after_a_clock_step()
     {
         var ahead = new ControlledClock { WallClockOffset = TimeSpan.FromHours(1) };
-        var (registry, other) = (new ProblemRegistry(N1, _time), new ProblemRegistry(N2, ahead));
-        registry.ReceiveReport(N2, other.BuildReport([])!);
-        registry.RebuildProblemList([]);
+        var (local, other) = (new ReportingMember(N1, _time), new ReportingMember(N2, ahead));
+        local.Reports.Receive(N2, other.BuildReport([])!);
+        local.Registry.RebuildProblemList([]);
 
-        Assert.Equal(TimeSpan.FromHours(1), registry.ClockOffsets[N2]);
+        Assert.Equal(TimeSpan.FromHours(1), local.Reports.ReadLatest()[N2].ClockOffset);
         Assert.Null(other.BuildReport([]));
         ahead.WallClockOffset = TimeSpan.Zero;
-        registry.ReceiveReport(N2, other.BuildReport([])!);
-        registry.RebuildProblemList([]);
-        Assert.Equal(TimeSpan.Zero, registry.ClockOffsets[N2]);
+        local.Reports.Receive(N2, other.BuildReport([])!);
+        local.Registry.RebuildProblemList([]);
+        Assert.Equal(TimeSpan.Zero, local.Reports.ReadLatest()[N2].ClockOffset);
     }
 
     [Fact]
@@ -157,10 +157,10 @@ public sealed class ProblemRegistryTests
                 new V1.Problem { Id = "x:\u001b[2J", Text = new string('a', 5000), Command = "true\nrm -r /", Level = ProblemLevel.Note },
             },
         };
-        var registry = new ProblemRegistry(N1, _time);
+        var local = new ReportingMember(N1, _time);
 
-        registry.ReceiveReport(N2, report.ToByteArray());
-        var shown = Assert.Single(registry.RebuildProblemList([]));
+        local.Reports.Receive(N2, report.ToByteArray());
+        var shown = Assert.Single(local.Registry.RebuildProblemList([]));
 
         Assert.Equal(("x:\\u{1b}[2J", "", 603), (shown.Id, shown.Command, shown.Text.Length));
     }
@@ -169,35 +169,36 @@ public sealed class ProblemRegistryTests
     public void Later_unhide_wins_over_a_hide_from_a_node_whose_clock_is_ahead()
     {
         var ahead = new ControlledClock { WallClockOffset = TimeSpan.FromHours(1) };
-        var (registry, other) = (new ProblemRegistry(N1, _time), new ProblemRegistry(N2, ahead));
-        other.RebuildProblemList([DiskFullProblem("n2", "full")]);
-        other.Hide("disk-full:n2", TimeSpan.FromHours(8));
-        registry.ReceiveReport(N2, other.BuildReport([DiskFullProblem("n2", "full")])!);
-        Assert.True(Assert.Single(registry.RebuildProblemList([])).HiddenMs > 0);
+        var (local, other) = (new ReportingMember(N1, _time), new ReportingMember(N2, ahead));
+        other.Registry.RebuildProblemList([DiskFullProblem("n2", "full")]);
+        other.Registry.Hide("disk-full:n2", TimeSpan.FromHours(8));
+        local.Reports.Receive(N2, other.BuildReport([DiskFullProblem("n2", "full")])!);
+        Assert.True(Assert.Single(local.Registry.RebuildProblemList([])).HiddenMs > 0);
 
-        registry.Hide("disk-full:n2", TimeSpan.Zero);
-        other.ReceiveReport(N1, registry.BuildReport([])!);
+        local.Registry.Hide("disk-full:n2", TimeSpan.Zero);
+        other.Reports.Receive(N1, local.BuildReport([])!);
 
         Assert.Equal(
             (0, 0),
-            (Assert.Single(registry.RebuildProblemList([])).HiddenMs,
-                Assert.Single(other.RebuildProblemList([DiskFullProblem("n2", "full")])).HiddenMs));
+            (Assert.Single(local.Registry.RebuildProblemList([])).HiddenMs,
+                Assert.Single(other.Registry.RebuildProblemList([DiskFullProblem("n2", "full")])).HiddenMs));
     }
 
     [Fact]
     public void Hidden_problems_survive_a_restart_of_all_daemons()
     {
         var directory = Directory.CreateTempSubdirectory("membership-hidden-");
-        var registry = new ProblemRegistry(N1, _time);
-        registry.RebuildProblemList([DiskFullProblem("n1", "full")]);
-        registry.Hide("disk-full:n1", TimeSpan.FromHours(8));
+        var local = new ReportingMember(N1, _time);
+        local.Registry.RebuildProblemList([DiskFullProblem("n1", "full")]);
+        local.Registry.Hide("disk-full:n1", TimeSpan.FromHours(8));
         new HiddenProblemsFile(directory.FullName, () => Assert.Fail("the hidden problems file cannot be written"))
-            .SaveIfChanged(registry.HiddenEntries);
+            .SaveIfChanged(local.Registry.Hidden.Entries);
 
-        var next = new ProblemRegistry(N1, _time);
-        next.RestoreHidden(new HiddenProblemsFile(directory.FullName, () => Assert.Fail("the hidden problems file cannot be read")).Read());
+        var next = new ReportingMember(N1, _time);
+        next.Registry.Hidden.Merge(
+            new HiddenProblemsFile(directory.FullName, () => Assert.Fail("the hidden problems file cannot be read")).Read());
 
-        Assert.True(Assert.Single(next.RebuildProblemList([DiskFullProblem("n1", "full")])).HiddenMs > 0);
+        Assert.True(Assert.Single(next.Registry.RebuildProblemList([DiskFullProblem("n1", "full")])).HiddenMs > 0);
         Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, Assert.Single(directory.GetFiles()).UnixFileMode);
         directory.Delete(true);
     }
@@ -205,11 +206,11 @@ public sealed class ProblemRegistryTests
     [Fact]
     public void Unparsable_report_is_listed_as_a_problem()
     {
-        var registry = new ProblemRegistry(N1, _time);
+        var local = new ReportingMember(N1, _time);
 
-        registry.ReceiveReport(N2, [0xff, 0xff, 0xff]);
+        local.Reports.Receive(N2, [0xff, 0xff, 0xff]);
 
-        Assert.Equal("report-unreadable:2", Assert.Single(registry.RebuildProblemList([])).Id);
+        Assert.Equal("report-unreadable:2", Assert.Single(local.Registry.RebuildProblemList([])).Id);
     }
 
     private static Problem DiskFullProblem(string node, string text) =>

@@ -165,7 +165,7 @@ public sealed class ResourceProblemsTests
         var web = CreateResourceStatus(ResourceState.Failed, null, "", (1, 4, "it exited"));
         var other = CreateResourceStatus(ResourceState.Blocked, null) with { Spec = web.Spec with { Name = "other" } };
         var follower = other with { Spec = web.Spec with { Name = "ip", With = "web" }, RootCause = "web" };
-        var registry = new ProblemRegistry(N2, new FakeTimeProvider());
+        var registry = new ReportingMember(N2, new FakeTimeProvider()).Registry;
         registry.RebuildProblemList(Detect(follower, other, web));
 
         var group = Assert.Single(registry.ListMerged(), static problem => problem.About != "other");

@@ -90,10 +90,10 @@ public sealed class SilentNodeProblemsTests
     private static IReadOnlyList<V1.Problem> MergeWithFrozenReport(ProblemFactsBuilder local)
     {
         var neighbour = new ProblemFactsBuilder(5, self: 3) { ConnectedTripwires = NodeSet.FromPosition(3) }.Silence(20, 4);
-        var registry = new ProblemRegistry(new NodeId(1), TimeProvider.System);
-        registry.ReceiveReport(
-            new NodeId(3), new ProblemRegistry(new NodeId(3), TimeProvider.System).BuildReport(neighbour.DetectProblems())!);
-        return registry.RebuildProblemList(local.DetectProblems());
+        var local = new ReportingMember(new NodeId(1), TimeProvider.System);
+        local.Reports.Receive(
+            new NodeId(3), new ReportingMember(new NodeId(3), TimeProvider.System).BuildReport(neighbour.DetectProblems())!);
+        return local.Registry.RebuildProblemList(local.DetectProblems());
     }
 
     private static void AssertNoRestart(Problem problem) =>

@@ -14,6 +14,7 @@ using Membership.Daemon.State;
 using Membership.Daemon.Streams;
 using Membership.Daemon.Telemetry;
 using Membership.Daemon.Tests.Access;
+using Membership.Daemon.Tests.Problems;
 using Membership.Daemon.Views;
 using Membership.KeeperContract;
 using Membership.Links;
@@ -80,14 +81,15 @@ internal sealed class TelemetryTestNode : IAsyncDisposable
         var status = new RingSnapshotSource<RingSnapshot>(
             cancel => Host.QueryAsync(view => RingSnapshot.Capture(view, states, observer.Metrics, Configuration), cancel),
             queryTime);
-        var problemRegistry = new ProblemRegistry(self.Id, TimeProvider.System);
+        var member = new ReportingMember(self.Id, TimeProvider.System);
         var protoQuorum =
             new QuorumProtoMapper(current, new ViewProtoMapper(current), () => new V1.WitnessState { Address = "127.0.0.9:5403" });
         var factsCollector = new ProblemFactsCollector(
             self, current, status, quorumHistory, Resources, Keeper.Status, Keeper.Fencing, Process,
             new HostInspector(file, _directory.FullName, TimeProvider.System),
-            protoQuorum, problemRegistry, new ConfigurationReloader(Host, Configuration, self.Name, keys, current), allowsFaults: true);
-        var monitor = new ProblemMonitor(Host, problemRegistry, factsCollector.CollectAsync, TimeProvider.System);
+            protoQuorum, member.Registry, member.Reports, new ConfigurationReloader(Host, Configuration, self.Name, keys, current),
+            allowsFaults: true);
+        var monitor = new ProblemMonitor(Host, member.Registry, member.Reports, factsCollector.CollectAsync, TimeProvider.System);
         GetProblems = async cancel => (await monitor.GetStatusAsync(cancel)).Problems;
         Source = new TelemetrySource(Identity, ring, Process, cancel => GetProblems(cancel));
     }

@@ -12,6 +12,7 @@ using Membership.Daemon.Problems;
 using Membership.Daemon.Ring;
 using Membership.Daemon.State;
 using Membership.Daemon.Streams;
+using Membership.Daemon.Tests.Problems;
 using Membership.Daemon.Views;
 using Membership.Grpc.Errors;
 using Membership.Grpc.Server;
@@ -76,7 +77,8 @@ public sealed class MembershipServiceTests : IAsyncLifetime
         var status = new RingSnapshotSource<RingSnapshot>(
             cancel => _host.QueryAsync(ring => RingSnapshot.Capture(ring, states, observer.Metrics, configuration), cancel),
             TimeProvider.System);
-        var problems = new ProblemMonitor(_host, new ProblemRegistry(self.Id, TimeProvider.System), async cancel =>
+        var member = new ReportingMember(self.Id, TimeProvider.System);
+        var problems = new ProblemMonitor(_host, member.Registry, member.Reports, async cancel =>
         {
             var (ring, isFresh) = await status.GetAsync(cancel);
             return new ProblemFacts(

@@ -1,5 +1,6 @@
 using Membership.Daemon.Metrics;
 using Membership.Daemon.Problems;
+using Membership.Daemon.Tests.Problems;
 using Membership.Daemon.Tests.Telemetry;
 using Membership.Daemon.Views;
 using Membership.Links;
@@ -48,7 +49,8 @@ public sealed class StatusResponseBuilderTests
         var status = new StatusResponseBuilder(node.Identity, views, quorum)
             .Build(
                 snapshot, isFresh: true, null,
-                new ProblemRegistry(new NodeId(1), TimeProvider.System).RebuildProblemList(ProblemDetectors.DetectAll(facts)), default, 0);
+                new ReportingMember(new NodeId(1), TimeProvider.System).Registry
+                    .RebuildProblemList(ProblemDetectors.DetectAll(facts)), default, 0);
 
         Assert.Equal((state, trouble), (status.State, status.WitnessTrouble));
     }

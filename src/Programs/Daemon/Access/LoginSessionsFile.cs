@@ -1,9 +1,8 @@
 using Google.Protobuf;
-using Membership.Daemon.Access;
 using Membership.Linux;
 using Membership.V1;
 
-namespace Membership.Daemon.Problems;
+namespace Membership.Daemon.Access;
 
 /// <summary>
 /// Stores the sessions of the web page in the state directory. Otherwise a restart would forget a revocation, and a node that was absent
