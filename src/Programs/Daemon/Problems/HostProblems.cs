@@ -69,15 +69,18 @@ internal static class HostProblems
         if (facts.Ring?.TimeSinceLastStall < RecentIncidentWindow)
             yield return new Problem(
                 ProblemKind.RingThreadStalls, self, $"The daemon on {self} stalled within the last minute because it got no CPU time.",
-                $"Check for high load, swapping or a paused virtual machine on {self}.");
+                $"Check for high load, swapping or a paused virtual machine on {self}.")
+            { MergeKey = "" };
         if (process.Clients.Streams.SinceSlowDisconnect < RecentIncidentWindow)
             yield return new Problem(
                 ProblemKind.ClientSlow, self, $"A client of {self} was disconnected within the last minute because it stopped reading.",
-                $"Find the client in the log of {self} (event 6018).");
+                $"Find the client in the log of {self} (event 6018).")
+            { MergeKey = "" };
         if (facts.AllowsFaultInjection)
             yield return new Problem(
                 ProblemKind.FaultInjection, self, $"The daemon on {self} was started with --allow-fault-injection.",
-                "In production, restart it without this flag.");
+                "In production, restart it without this flag.")
+            { MergeKey = "" };
     }
 
     private static Problem? DetectExpiringCertificate(string self, string subject, string purpose, TimeSpan remaining)
@@ -90,7 +93,8 @@ internal static class HostProblems
         return new Problem(
             ProblemKind.CertificateExpiring, subject, remaining <= ExpiryWarningThreshold ? ProblemLevel.Warning : ProblemLevel.Note,
             $"The certificate of {self} {purpose} {expiry}.",
-            $"Issue a new certificate on the host that has your CA (mbr ca issue NODE) and install it on {self}.");
+            $"Issue a new certificate on the host that has your CA (mbr ca issue NODE) and install it on {self}.")
+        { MergeKey = subject == self ? expiry : null };
     }
 
     /// <summary>
@@ -137,17 +141,20 @@ internal static class HostProblems
                 facts.Ring?.Distribution is { Desired.Version: var version }
                     ? $"Apply the change to the cluster, or discard it with `mbr config rollback {version} --overwrite`."
                     : "Apply the change to the cluster, or undo it.")
-            { SuggestedCommand = "mbr config apply", NodeToRunCommandOn = self };
+            { SuggestedCommand = "mbr config apply", NodeToRunCommandOn = self, MergeKey = facts.NextStart.PendingEdit ?? "" };
         else if (facts.Resources?.State is { IsPrimary: true, ConfigurationDigest: not 0 and var section }
             && facts.Host.ResourcesDigest is { } fileDigest && fileDigest != section)
-            yield return KeeperProblems.CreateSectionMismatchProblem(self);
+            yield return KeeperProblems.CreateSectionMismatchProblem(self) with { MergeKey = "" };
         else if (facts.IsReloadNeeded)
             yield return new Problem(
                 ProblemKind.ConfigurationNotApplied, self,
                 $"The configuration file of {self} has changed, but its daemon has not reloaded it.",
                 "Make the file identical on all nodes, then reload the configuration.")
-            { SuggestedCommand = "mbr config reload" };
+            { SuggestedCommand = "mbr config reload", MergeKey = "" };
         if (facts.SettingsAwaitingRestart.Count > 0 && facts.Ring is { PendingConfigurationReason.IsEmpty: true })
-            yield return CreateRestartNeededProblem(self, facts.SettingsAwaitingRestart);
+            yield return CreateRestartNeededProblem(self, facts.SettingsAwaitingRestart) with
+            {
+                MergeKey = string.Join(' ', facts.SettingsAwaitingRestart),
+            };
     }
 }

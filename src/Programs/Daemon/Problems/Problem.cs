@@ -37,6 +37,12 @@ internal sealed record Problem(ProblemKind Kind, string Subject, ProblemLevel Le
     /// <summary>The ids of other members' problems that give another cause for the same symptom. They are not listed.</summary>
     public IReadOnlyList<string> Supersedes { get; init; } = [];
 
+    /// <summary>
+    /// For a note whose subject ends with a node's name: the values in its texts other than that name, which may be none. The notes of
+    /// several nodes with the same key are shown as one. If null, the note is never merged.
+    /// </summary>
+    public string? MergeKey { get; init; }
+
     /// <summary>For a resource that is down, the resource at the end of its chain of waits, which may be itself.</summary>
     public string? RootCause { get; init; }
 

@@ -178,7 +178,7 @@ internal sealed class ProblemRegistry(NodeId self, TimeProvider time, MemberRepo
     {
         if (!_firstSeenAtById.TryGetValue(problem.Id, out var since)) _firstSeenAtById[problem.Id] = since = time.GetTimestamp();
         var duration = problem.Duration ?? time.GetElapsedTime(since);
-        return ReportedProblems.Sanitize(new V1.Problem
+        var proto = ReportedProblems.Sanitize(new V1.Problem
         {
             Id = problem.Id,
             SinceMs = (long)duration.TotalMilliseconds,
@@ -190,6 +190,8 @@ internal sealed class ProblemRegistry(NodeId self, TimeProvider time, MemberRepo
             On = problem.NodeToRunCommandOn,
             ToldBy = { self.Value },
         });
+        if (problem.MergeKey is { } key) proto.MergeKey = key;
+        return proto;
     }
 
     /// <summary>Merges a reported problem into the list, so that all members show the same text for it.</summary>

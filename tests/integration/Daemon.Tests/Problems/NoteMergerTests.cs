@@ -17,9 +17,8 @@ public sealed class NoteMergerTests
         var note = Assert.Single(NoteMerger.Merge(_local.Registry.RebuildProblemList(Detect(1))));
 
         Assert.Equal(
-            ("stalls:n1", "The daemon on each of n1, n2 and n10 stalled within the last minute because it got no CPU time.",
-                "Check for high load, swapping or a paused virtual machine on each of these nodes."),
-            (note.Id, note.Text, note.Next));
+            ("stalls:n1", "The daemon on n1 stalled within the last minute because it got no CPU time. The same applies to n2 and n10."),
+            (note.Id, note.Text));
         Assert.Equal(["stalls:n1", "stalls:n2", "stalls:n10"], note.MergedIds);
         Assert.Equal([1u, 2u, 10u], note.ToldBy);
     }
@@ -29,15 +28,28 @@ public sealed class NoteMergerTests
     {
         var problems = _local.Registry.RebuildProblemList(
         [
-            new Problem(ProblemKind.DiskFull, "n1", "The disk of n1 is full.", ""),
-            new Problem(ProblemKind.DiskFull, "n2", "The disk of n2 is full.", ""),
-            new Problem(ProblemKind.KeeperVersion, "n1", "The keeper on n1 runs version 1.", ""),
-            new Problem(ProblemKind.KeeperVersion, "n2", "The keeper on n2 runs version 2.", ""),
-            new Problem(ProblemKind.RestartNeeded, "n1", "The file of n1 has changed.", "") { SuggestedCommand = "one" },
-            new Problem(ProblemKind.RestartNeeded, "n2", "The file of n2 has changed.", "") { SuggestedCommand = "another" },
+            new Problem(ProblemKind.DiskFull, "n1", "The disk of n1 is full.", "") { MergeKey = "" },
+            new Problem(ProblemKind.DiskFull, "n2", "The disk of n2 is full.", "") { MergeKey = "" },
+            new Problem(ProblemKind.KeeperVersion, "n1", "The keeper on n1 runs version 1.", "") { MergeKey = "1" },
+            new Problem(ProblemKind.KeeperVersion, "n2", "The keeper on n2 runs version 2.", "") { MergeKey = "2" },
+            new Problem(ProblemKind.RestartNeeded, "n1", "The file of n1 has changed.", "") { SuggestedCommand = "one", MergeKey = "" },
+            new Problem(ProblemKind.RestartNeeded, "n2", "The file of n2 has changed.", "") { SuggestedCommand = "two", MergeKey = "" },
+            new Problem(ProblemKind.ServiceStartsAutomatically, "web:n1", "It starts on n1.", "") { MergeKey = "" },
+            new Problem(ProblemKind.ServiceStartsAutomatically, "db:n2", "It starts on n2.", "") { MergeKey = "" },
         ]);
 
         Assert.Equal(problems, NoteMerger.Merge(problems));
+    }
+
+    [Fact]
+    public void Note_of_a_member_that_sends_no_merge_key_is_shown_unchanged()
+    {
+        var older = Assert.Single(Detect(2)) with { MergeKey = null };
+        _local.Reports.Receive(new(2), new ReportingMember(new(2), TimeProvider.System).BuildReport([older])!);
+
+        var notes = NoteMerger.Merge(_local.Registry.RebuildProblemList(Detect(1)));
+
+        Assert.Equal([Detect(1)[0].Text, older.Text], notes.Select(static note => note.Text).Order());
     }
 
     [Theory]
