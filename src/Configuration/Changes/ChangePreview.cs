@@ -23,9 +23,10 @@ public sealed record ChangePreview(
     [
         .. Lines.Select(static line => line.ToString()).DefaultIfEmpty("no line of the file changes"),
         .. DescribeConsequences(),
+        .. DryRun.Warnings.Select(static warning => $"warning: {warning}"),
     ];
 
-    /// <summary>Returns the lines that follow the changed lines of the file.</summary>
+    /// <summary>Returns the lines that follow the changed lines of the file, except the warnings.</summary>
     public IEnumerable<string> DescribeConsequences() =>
     [
         .. DryRun.ChangedSecrets.Select(static name => $"secret changed: {name}"),
@@ -34,7 +35,6 @@ public sealed record ChangePreview(
         .. DryRun.QuorumAfter is "" ? [] : (string[])[$"quorum now: {DryRun.QuorumBefore}", $"quorum afterwards: {DryRun.QuorumAfter}"],
         .. DryRun.AbsentNodes.Select(static name => $"absent: {name} cannot check this change now"),
         .. DryRun.RestartSettings.Select(static setting => $"restart needed: {setting} takes effect when the daemon restarts"),
-        .. DryRun.Warnings.Select(static warning => $"warning: {warning}"),
     ];
 
     private string Describe(SupposedChange move) => (GetNodeName(move.From), GetNodeName(move.To)) switch

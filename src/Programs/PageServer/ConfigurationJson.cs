@@ -57,8 +57,8 @@ internal sealed record DraftErrors(IEnumerable<string> Errors) : IPageJson;
 
 /// <summary>The predicted effects of applying a valid draft.</summary>
 internal sealed record DraftForecast(
-    bool Unchanged, ulong Version, IEnumerable<DraftLine> Lines, IEnumerable<string> Consequences, IEnumerable<DraftNode> Nodes,
-    IEnumerable<DraftMove> Moves) : IPageJson
+    bool Unchanged, ulong Version, IEnumerable<DraftLine> Lines, IEnumerable<string> Consequences, IEnumerable<string> Warnings,
+    IEnumerable<DraftNode> Nodes, IEnumerable<DraftMove> Moves) : IPageJson
 {
     public IEnumerable<string> Errors { get; } = [];
 
@@ -67,6 +67,7 @@ internal sealed record DraftForecast(
         var after = preview.Simulation.Resources ?? new V1.ResourceTable();
         return new DraftForecast(
             preview.DryRun.Unchanged, preview.DryRun.Version, preview.Lines.Select(DraftLine.From), preview.DescribeConsequences(),
+            preview.DryRun.Warnings,
             after.Nodes.Select(node => new DraftNode(
                 node.Node, node.Name, node.Present,
                 after.Resources.Where(each => each.Owner == node.Node).Select(static each => each.Name))),

@@ -12,6 +12,7 @@ import { act, breakable, capitalize, h, rich } from './dom.js';
  * @property {number} version
  * @property {Line[]} lines
  * @property {string[]} consequences
+ * @property {string[]} warnings
  * @property {PredictedNode[]} nodes
  * @property {Move[]} moves
  */
@@ -22,7 +23,7 @@ const UNMOVED_SHOWN = 8;
  * @param {Forecast} forecast
  * @param {(line: number) => unknown} goToLine
  */
-export function drawForecast({ errors, unchanged, lines, consequences, nodes, moves }, goToLine) {
+export function drawForecast({ errors, unchanged, lines, consequences, warnings, nodes, moves }, goToLine) {
   if (errors.length) return [h('h3', {}, 'The draft cannot be applied'), h('ul', {}, errors.map(error => drawError(error, goToLine)))];
   if (unchanged) return h('p', {}, 'The draft equals the active configuration.');
   return [
@@ -30,7 +31,8 @@ export function drawForecast({ errors, unchanged, lines, consequences, nodes, mo
     h('h3', {}, 'Afterwards'),
     nodes.length > 0 && h('div', { class: 'forecast', role: 'group', 'aria-label': 'Predicted placement' }, nodes.map(node => drawNode(node, nodes, moves))),
     nodes.length > 0 && !moves.length && h('p', {}, 'No resource starts, stops or moves.'),
-    h('ul', { class: 'consequences' }, consequences.map(text => h('li', { class: text.startsWith('warning') && 'warning' }, rich(capitalize(text))))),
+    h('ul', { class: 'consequences' }, consequences.map(text => h('li', {}, rich(capitalize(text)))),
+      warnings.map(text => h('li', { class: 'warning' }, rich(`Warning: ${text}`)))),
   ];
 }
 

@@ -347,8 +347,7 @@ function cameFrom(service) {
 function describeCopy(copy) {
   const behind = copy.progress !== null ? `${copy.progress} %` : copy.lag_bytes > 0 && `${Math.ceil(copy.lag_bytes / 1024)} KiB behind`;
   const replay = copy.replay_lag_bytes > copy.lag_bytes && `replay ${Math.ceil(copy.replay_lag_bytes / 1024)} KiB behind`;
-  const position = copy.position?.split(' at ')[1];
-  return [copy.role, copy.sync_state.replace('-', ' '), behind, replay, copy.pending_restart && 'pending restart', position].filter(Boolean).join(', ');
+  return [copy.role, copy.sync_state.replace('-', ' '), behind, replay, copy.pending_restart && 'pending restart', copy.position].filter(Boolean).join(', ');
 }
 
 function drawService(service) {
