@@ -2,6 +2,7 @@ using Membership.Failover;
 using Membership.Links;
 using Membership.Quorum;
 using Membership.Replication;
+using Membership.Totem;
 
 namespace Membership.Node;
 
@@ -11,6 +12,7 @@ internal sealed class ResourceTableAdapter : TableAdapter, IFailoverEffects
     private readonly IInlineReplicatedTable _table;
     private readonly DecisionLog? _decisionLog;
     private readonly DisturbanceMeter _disturbances = new();
+    private IReadOnlyList<ViewMember> _members = [];
     private Instant _now;
 
     /// <param name="options">The replication settings.</param>
@@ -55,6 +57,12 @@ internal sealed class ResourceTableAdapter : TableAdapter, IFailoverEffects
     /// <summary>Stops the table's timers and reports, whose operations would pile up, and marks its state as outdated.</summary>
     public override void OnWithdrawn() => _table.EndView();
 
+    public override void OnView(Instant now, View view, QuorumState quorum, Instant lastToken)
+    {
+        _members = view.Members;
+        base.OnView(now, view, quorum, lastToken);
+    }
+
     public override void OnTick(Instant now)
     {
         base.OnTick(now);
@@ -93,7 +101,7 @@ internal sealed class ResourceTableAdapter : TableAdapter, IFailoverEffects
         base.LeaseRenewed(until);
         Router.Observer.LeaseRenewed(until);
         Failover.RideThrough.OnLeaseRenewed(_now, until);
-        if (_disturbances.OnLeaseRenewed(_now, until, Failover.RideThrough.Grace) is { } ended) Router.Observer.LogEvent(ended);
+        if (_disturbances.OnLeaseRenewed(_now, until, Failover.RideThrough.Grace, _members) is { } ended) Router.Observer.LogEvent(ended);
     }
 
     IKeeperLink IFailoverEffects.Keeper => Router.Observer.Keeper;

@@ -39,7 +39,7 @@ internal abstract class TableAdapter : IReplicationEffects
 
     public virtual void OnTick(Instant now) => Replication.OnTick(now, this);
 
-    public void OnView(Instant now, View view, QuorumState quorum, Instant lastToken) =>
+    public virtual void OnView(Instant now, View view, QuorumState quorum, Instant lastToken) =>
         Replication.OnView(now, view, quorum, lastToken, this);
 
     public void OnQuorumState(Instant now, QuorumState quorum) => Replication.OnQuorumState(now, quorum, this);

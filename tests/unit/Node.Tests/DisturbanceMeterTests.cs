@@ -1,4 +1,5 @@
 using Membership.Links;
+using Membership.Totem;
 using Xunit;
 
 namespace Membership.Node.Tests;
@@ -29,9 +30,18 @@ public class DisturbanceMeterTests
         Assert.Equal([null, 2, null, 3], renewals.Select(at => Renew(at)?.Duration.TotalSeconds).ToList());
     }
 
-    private NodeLogEvent.Disturbance? Renew(int milliseconds)
+    [Fact]
+    public void Renewal_without_the_peer_is_not_the_end_of_the_disturbance()
+    {
+        Renew(0);
+
+        Assert.Null(Renew(1800, members: 1));
+    }
+
+    private NodeLogEvent.Disturbance? Renew(int milliseconds, int members = 2)
     {
         var now = default(Instant) + TimeSpan.FromMilliseconds(milliseconds);
-        return _meter.OnLeaseRenewed(now, now + Lease, Grace);
+        return _meter.OnLeaseRenewed(
+            now, now + Lease, Grace, [.. Enumerable.Range(1, members).Select(static id => new ViewMember(new((ushort)id), 1))]);
     }
 }
