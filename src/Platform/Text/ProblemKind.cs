@@ -430,7 +430,7 @@ public sealed record ProblemKind(string Name, IReadOnlyList<ProblemSeverity> Lev
         "Upgrade the listed nodes, and restart both the daemon and the keeper on them.");
 
     public static readonly ProblemKind MixedVersions = Define("versions", [Note],
-        "The nodes run different versions.", "Finish the rolling upgrade.");
+        "The nodes, or the nodes and their witness, run different versions.", "Finish the rolling upgrade.");
 
     public static readonly ProblemKind RingThreadStalls = Define("stalls", [Note],
         "A daemon stalled within the last minute because it got no CPU time.",

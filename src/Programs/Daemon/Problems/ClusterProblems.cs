@@ -86,6 +86,7 @@ internal static class ClusterProblems
         var nodesByVersion = ring.Peers.Where(static peer => peer.State is PeerState.Reachable && peer.ProductVersion.Length > 0)
             .Select(peer => (Name: facts.NameOf(peer.Node), Version: peer.ProductVersion))
             .Append((Name: facts.Self.Name, Version: DaemonVersion.Text))
+            .Concat(facts.Formatter.WitnessVersion is { } witness ? [(Name: "the witness", Version: witness)] : [])
             .GroupBy(static each => each.Version, static each => each.Name)
             .OrderBy(static each => each.Key, StringComparer.Ordinal)
             .ToList();

@@ -90,6 +90,10 @@ internal sealed class QuorumProtoMapper(
     /// <summary>True if this node is connected to the witness.</summary>
     public bool IsWitnessConnected => witness?.Invoke()?.Connected ?? false;
 
+    /// <summary>The witness's release, or null if this node is not connected to a witness.</summary>
+    public string? WitnessVersion =>
+        witness?.Invoke() is not { Connected: true } state ? null : state.Version.Length > 0 ? state.Version : "0.2.0 or older";
+
     /// <summary>
     /// Explains why the witness would not help this node keep quorum if other nodes failed. Returns an empty string if it would help or if
     /// no witness is configured.

@@ -152,6 +152,7 @@ internal static class WitnessCodec
         Era = response.Era,
         Terms = response.VotingNumber,
         Remembers = true,
+        Version = DaemonVersion.Text,
         OutsidePromiseAgeMs = (uint)Math.Min(response.LastPromiseOutsideRingAge.TotalMilliseconds, uint.MaxValue),
     };
 

@@ -448,6 +448,21 @@ public sealed class ProblemDetectorsTests
     }
 
     [Theory]
+    [InlineData(true, "", "the witness 0.2.0 or older")]
+    [InlineData(true, "9.9", "the witness 9.9")]
+    [InlineData(true, null, null)]
+    [InlineData(false, "", null)]
+    public void Witness_of_another_release_is_a_note(bool isConnected, string? version, string? text)
+    {
+        var witness = new WitnessState { Connected = isConnected, Version = version ?? DaemonVersion.Text };
+
+        var problems = new ProblemFactsBuilder(2) { Witness = witness }.DetectProblems();
+
+        Assert.Equal(text is null ? [] : ["versions:lab"], problems.Select(static problem => problem.Id));
+        Assert.All(problems, problem => Assert.Contains(text ?? "", problem.Text, StringComparison.Ordinal));
+    }
+
+    [Theory]
     [InlineData(1, ProblemLevel.Warning)]
     [InlineData(10, ProblemLevel.Note)]
     [InlineData(100, null)]

@@ -62,6 +62,8 @@ internal sealed class ProblemFactsBuilder
 
     public FailoverState? Resources { get; set; }
 
+    public V1.WitnessState? Witness { get; init; }
+
     /// <summary>The quorum state. It does not follow changes to the nodes.</summary>
     public QuorumState Quorum { get; set; } = new(null, true, 3, 2, 3, "", [], 1, false, false, default);
 
@@ -69,7 +71,7 @@ internal sealed class ProblemFactsBuilder
         _configuration, _configuration.Nodes[_self], Ring, IsFresh: true, Quorum,
         Resources is null ? null : new ResourceSnapshot(Resources, 1, 0),
         ProcessMetricsSnapshot.Capture(new DaemonCounters(TimeProvider.System), "k", "/"),
-        new QuorumProtoMapper(_current, new ViewProtoMapper(_current)));
+        new QuorumProtoMapper(_current, new ViewProtoMapper(_current), () => Witness));
 
     private RingSnapshot Ring => new(
         _configuration, Now, TotemState.Operational, null, Quorum, "", ReachableNodes, [.. _peers.Values],

@@ -55,7 +55,7 @@ internal sealed class WitnessClient(
     private string _disconnectReason = "no session yet";
     private string _loggedVerdict = "";
     private bool? _heuristicsPassed;
-    private Snapshot _snapshot = new(false, null, "no session yet", default, false);
+    private Snapshot _snapshot = new(false, null, "no session yet", default, false, "");
 
     /// <summary>Returns the witness's status as this node sees it. Callable from any thread.</summary>
     public WitnessState GetState()
@@ -74,6 +74,7 @@ internal sealed class WitnessClient(
             LeaseMs = Math.Max(0, (long)remaining.TotalMilliseconds),
             Reason = seen.Reason,
             Outdated = seen.IsWitnessOutdated,
+            Version = seen.IsConnected ? seen.WitnessVersion : "",
         };
     }
 
@@ -254,7 +255,7 @@ internal sealed class WitnessClient(
             ref _snapshot,
             new Snapshot(
                 _lease.IsConnected, _lease.CurrentResponse, reason, now + _lease.GetRemainingTime(now),
-                _lease is { IsConnected: true, IsWitnessOutdated: true }));
+                _lease is { IsConnected: true, IsWitnessOutdated: true }, _lease.WitnessVersion));
         // Also after each renewal, because the ring thread expires the grant itself.
         if (_publishedResponse != (_lease.CurrentResponse, _lease.ExpiresAt))
         {
@@ -391,7 +392,8 @@ internal sealed class WitnessClient(
         _ => "not decided",
     };
 
-    private sealed record Snapshot(bool IsConnected, WitnessResponse? Response, string Reason, Instant Until, bool IsWitnessOutdated);
+    private sealed record Snapshot(
+        bool IsConnected, WitnessResponse? Response, string Reason, Instant Until, bool IsWitnessOutdated, string WitnessVersion);
 
     [SuppressMessage(
         "Design", "CA1001", Justification = "Without a timer there is nothing to free, and late answers may still look at the token.")]

@@ -65,6 +65,9 @@ internal sealed class WitnessLease(WitnessSessionHello hello, IReadOnlyDictionar
     /// </summary>
     public bool IsWitnessOutdated { get; private set; }
 
+    /// <summary>The release in the witness's latest response. Empty for 0.2.0 and older.</summary>
+    public string WitnessVersion { get; private set; } = "";
+
     /// <summary>True if the witness has responded in the current session.</summary>
     public bool IsConnected { get; private set; }
 
@@ -181,6 +184,7 @@ internal sealed class WitnessLease(WitnessSessionHello hello, IReadOnlyDictionar
         _lastResponseAt = now;
         VotingConfigurationNumber = Math.Max(VotingConfigurationNumber, response.Terms);
         IsWitnessOutdated = !response.Remembers;
+        WitnessVersion = Text.Printable.Escape(response.Version, 40);
         if (response.HasPromiseTerms && report.PromiseStamp is { } stamp) LatestPromise = (stamp, response.PromiseTerms);
         if (report.Ring != Ring) return null; // the view has changed since the report
         Reason = Text.Printable.Escape(response.Reason, 300);
