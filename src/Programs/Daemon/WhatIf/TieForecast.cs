@@ -35,21 +35,37 @@ internal sealed class TieForecast(
         }
 
         if (paths.Count == 0) return scenario;
-        var votes = configuration.Nodes.ToDictionary(static node => node.Id, static node => node.Votes);
-        var hasTieBreaker = configuration.Quorum.TieBreaker != TieBreakerKind.None;
-        var ranks = connected.ToDictionary(static node => node, node => hasTieBreaker ? NodeRank.None : GetRank(node));
-        var ring = MembershipForecast.FindBestRing(votes, ranks, paths);
+        var rings = FormRings(connected, paths);
+        var quorate = rings.FindAll(each => IsQuorate(each, scenario));
+        var chosen = quorate.Count > 1 && configuration.Quorum.Witness is { } witness ? AskWitness(witness, quorate) : null;
+        var ring = chosen ?? quorate.FirstOrDefault() ?? rings[0];
         var excluded = connected.Except(ring).ToList();
         var notes = excluded.Select(node => $"{configuration.NameOf(node)} is left out, because all members must reach each other.");
         return scenario with { Lost = new SortedSet<NodeId>(scenario.Lost.Union(excluded)), Notes = [.. scenario.Notes, .. notes] };
     }
 
+    /// <summary>Returns the best ring, then the best ring of the remaining nodes, and so on.</summary>
+    private List<IReadOnlyList<NodeId>> FormRings(List<NodeId> nodes, List<(NodeId One, NodeId Other)> brokenPaths)
+    {
+        var votes = configuration.Nodes.ToDictionary(static node => node.Id, static node => node.Votes);
+        var hasTieBreaker = configuration.Quorum.TieBreaker != TieBreakerKind.None;
+        var remaining = nodes.ToDictionary(static node => node, node => hasTieBreaker ? NodeRank.None : GetRank(node));
+        List<IReadOnlyList<NodeId>> rings = [];
+        while (remaining.Count > 0 && MembershipForecast.FindBestRing(votes, remaining, brokenPaths) is { Count: > 0 } ring)
+        {
+            rings.Add(ring);
+            foreach (var node in ring) remaining.Remove(node);
+        }
+
+        return rings;
+    }
+
     private (NodeId Node, string Reason)? FindWinnerOfPair(NodeId low, NodeId high, WhatIfScenario scenario)
     {
-        var quorate = new[] { low, high }.Where(node => IsQuorateAlone(node, scenario)).ToList();
+        var quorate = new[] { low, high }.Where(node => IsQuorate([node], scenario)).ToList();
         if (quorate.Count < 2) return quorate is [var only] ? (only, "only it can keep quorum") : null;
         if (configuration.Quorum.Witness is { } witness)
-            return AskWitness(witness, quorate) is { } chosen ? (chosen, "both nodes reach the witness, which prefers it") : null;
+            return AskWitness(witness, [[low], [high]]) is [var chosen] ? (chosen, "both nodes reach the witness, which prefers it") : null;
         if (forecast?.FindFirstToFence(low, high, withoutCarrier) is { } first)
             return (first, "it has the earlier turn to fence. This assumes that it still reaches the fence devices");
         return scenario.Lost.Overlaps(quorate)
@@ -57,20 +73,21 @@ internal sealed class TieForecast(
             : (GetRank(high) > GetRank(low) ? high : low, "both nodes keep quorum, and the forecast shows only this one");
     }
 
-    private bool IsQuorateAlone(NodeId node, WhatIfScenario scenario)
+    private bool IsQuorate(IReadOnlyList<NodeId> ring, WhatIfScenario scenario)
     {
-        var alone = quorum.WithoutMembers([.. quorum.Present.Select(static present => present.Node).Except([node])]);
-        var hasWitness = alone.IsWitnessGranted && !scenario.LosesWitness && reachesWitness(node);
+        var alone = quorum.WithoutMembers([.. quorum.Present.Select(static present => present.Node).Except(ring)]);
+        var hasWitness = alone.IsWitnessGranted && !scenario.LosesWitness && ring.Any(reachesWitness);
         return alone.Present.Count > 0 && QuorumRule.IsQuorate(alone with { IsWitnessGranted = hasWitness });
     }
 
-    private NodeId? AskWitness(WitnessConfiguration witness, List<NodeId> nodes)
+    private IReadOnlyList<NodeId>? AskWitness(WitnessConfiguration witness, List<IReadOnlyList<NodeId>> rings)
     {
         var total = configuration.Nodes.Aggregate(0UL, static (sum, node) => sum + node.Votes);
         var reports =
-            from node in nodes
-            let member = new WeightedMember(node, 1, configuration.FindNode(node)?.Votes ?? 0)
-            select new WitnessNodeReport(node, 1, new RingId(node, 1, 1), [member], total, true, 0, HeuristicsResult.None, default)
+            from ring in rings
+            let members = ring.Select(node => new WeightedMember(node, 1, configuration.FindNode(node)?.Votes ?? 0)).ToArray()
+            from node in ring
+            select new WitnessNodeReport(node, 1, new RingId(ring[0], 1, 1), members, total, true, 0, HeuristicsResult.None, default)
             {
                 Rank = witness.TieBreaker == TieBreakerKind.None ? GetRank(node) : NodeRank.None,
             };
@@ -82,7 +99,8 @@ internal sealed class TieForecast(
             ReportTimeout = TimeSpan.Zero,
             Reports = [.. reports],
         };
-        return WitnessVoteRule.Decide(input, default).Ring?.Representative;
+        var granted = WitnessVoteRule.Decide(input, default).Ring;
+        return rings.Find(ring => ring[0] == granted?.Representative);
     }
 
     private NodeRank GetRank(NodeId node) => forecast?.GetRank(node, withoutCarrier[node]) ?? NodeRank.None;
