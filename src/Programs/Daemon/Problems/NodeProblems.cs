@@ -27,6 +27,7 @@ internal static class NodeProblems
 
         var silent = Enumerable.Range(0, nodes.Count)
             .Where(position => IsUnreachableWithoutCause(ring, connectivity, wrongKeyNodes, position))
+            .Where(position => !HadStopped(facts, ring, position))
             .ToList();
         foreach (var problem in SilentNodeProblems.Detect(facts, ring, silent)) yield return problem;
         for (var position = 0; position < nodes.Count; position++)
@@ -39,7 +40,8 @@ internal static class NodeProblems
             else if (standing == NodeMembershipState.HeldOut && connectivity.DisconnectedPairs.Count == 0)
                 problem = CreateNotAdmittedProblem(nodes[position].Name);
             else if (standing == NodeMembershipState.Unreachable && !connectivity.RunningNodes.Contains(position))
-                problem = DescribeKnownAbsence(facts, nodes[position].Name, ring.AbsenceReasons[position]);
+                problem = DescribeKnownAbsence(
+                    facts, nodes[position].Name, HadStopped(facts, ring, position) ? "left" : ring.AbsenceReasons[position]);
             if (problem is not null) yield return problem with { Duration = ring.Now - since };
         }
     }
@@ -49,6 +51,12 @@ internal static class NodeProblems
         RingSnapshot ring, ReportedConnectivity connectivity, HashSet<NodeId> wrongKeyNodes, int position) =>
         ring.NodeStates[position].NodeStates == NodeMembershipState.Unreachable && ring.AbsenceReasons[position].Length == 0
         && !wrongKeyNodes.Contains(ring.Configuration.Nodes[position].Id) && !connectivity.RunningNodes.Contains(position);
+
+    /// <summary>Returns true if the resource table knows that a node left cleanly, and this daemon has had no contact with it.</summary>
+    private static bool HadStopped(ProblemFacts facts, RingSnapshot ring, int position) =>
+        ring.NodeStates[position].Since == default && ring.AbsenceReasons[position].Length == 0
+        && !ring.ConnectedTripwires.Contains(position)
+        && facts.Resources?.State.LeftCleanly.Contains(ring.Configuration.Nodes[position].Id) == true;
 
     /// <summary>Returns the non-members whose addresses recently sent packets that no known key decrypts.</summary>
     private static HashSet<NodeId> FindWrongKeyNodes(RingSnapshot ring) =>

@@ -86,14 +86,32 @@ public sealed class SilentNodeProblemsTests
         Assert.Equal([1u, 3u], problem.ToldBy.Order());
     }
 
+    [Fact]
+    public void Peer_that_had_stopped_before_this_daemon_started_is_described_as_stopped()
+    {
+        var cluster = new ProblemFactsBuilder(3).MakeNodeUnreachable(3);
+        cluster.Resources = ProblemFactsBuilder.CreateFailoverState() with { LeftCleanly = [new NodeId(3)] };
+
+        Assert.Equal("n3 was stopped and left the cluster.", Assert.Single(cluster.DetectProblems()).Text);
+    }
+
+    [Fact]
+    public void Stopped_peer_that_has_been_heard_since_is_unreachable()
+    {
+        var cluster = new ProblemFactsBuilder(3).Silence(20, 3);
+        cluster.Resources = ProblemFactsBuilder.CreateFailoverState() with { LeftCleanly = [new NodeId(3)] };
+
+        Assert.StartsWith("n3 is unreachable", Assert.Single(cluster.DetectProblems()).Text, StringComparison.Ordinal);
+    }
+
     /// <summary>Returns the problem list of n1 after n3 has reported that n4 is frozen.</summary>
     private static IReadOnlyList<V1.Problem> MergeWithFrozenReport(ProblemFactsBuilder local)
     {
         var neighbour = new ProblemFactsBuilder(5, self: 3) { ConnectedTripwires = NodeSet.FromPosition(3) }.Silence(20, 4);
-        var local = new ReportingMember(new NodeId(1), TimeProvider.System);
-        local.Reports.Receive(
+        var member = new ReportingMember(new NodeId(1), TimeProvider.System);
+        member.Reports.Receive(
             new NodeId(3), new ReportingMember(new NodeId(3), TimeProvider.System).BuildReport(neighbour.DetectProblems())!);
-        return local.Registry.RebuildProblemList(local.DetectProblems());
+        return member.Registry.RebuildProblemList(local.DetectProblems());
     }
 
     private static void AssertNoRestart(Problem problem) =>
