@@ -93,9 +93,10 @@ internal sealed class HistoryEntryBuilder
         }
     }
 
-    /// <summary>Returns entries for link state changes that have been stable for long enough. Called periodically.</summary>
-    public IEnumerable<HistoryEntry> CreateSettledLinkEntries(DateTimeOffset now)
+    /// <summary>Returns entries for the link changes and recoveries that have been stable for long enough. Called periodically.</summary>
+    public IEnumerable<HistoryEntry> CreateSettledEntries(DateTimeOffset now)
     {
+        foreach (var entry in _resourceEntries.CreateSettledEntries(now)) yield return entry;
         foreach (var (link, (state, at)) in _pendingLinkChanges.Where(link => now - link.Value.At > LinkSettleTime).ToList())
         {
             _pendingLinkChanges.Remove(link);

@@ -2,6 +2,7 @@ using Membership.Daemon.Configuration;
 using Membership.Failover;
 using Membership.Links;
 using Membership.Quorum;
+using Membership.Requests;
 
 namespace Membership.Daemon.History;
 
@@ -20,6 +21,8 @@ internal sealed class OutageCauseFinder(
     /// <summary>The keepers' reports of ended resources that were applied since the previous primary state.</summary>
     public required ILookup<string, (NodeId Sender, Operation.Ended Report)> Ends { get; init; }
 
+    public required IReadOnlyList<ResourceStatus> Resources { get; init; }
+
     /// <summary>This is the first state after a membership change.</summary>
     public required bool IsNewEra { get; init; }
 
@@ -32,7 +35,8 @@ internal sealed class OutageCauseFinder(
         // If the owner still holds the resource, it was not interrupted, even if this node had lost sight of it.
         var isStillHeld = (resource.Owner, resource.StartNumber) == (from, served.StartNumber);
         var cause = isStillHeld ? null : FindDeparture(from) ?? FindExpiredLease(from);
-        return Refine(cause ?? FindTrouble(resource, from) ?? FindDecision(resource, served) ?? OutageCause.None, served);
+        cause ??= FindTrouble(resource, from) ?? AddLostCarrier(FindDecision(resource, served), resource, from);
+        return Refine(cause ?? OutageCause.None, served);
     }
 
     /// <summary>Replaces a cause with the keeper's own report, if this state has one.</summary>
@@ -88,6 +92,22 @@ internal sealed class OutageCauseFinder(
                 },
             }
             : null;
+
+    /// <summary>Names the address that has taken its group along. The table stores only that a member of the group has ended.</summary>
+    private OutageCause? AddLostCarrier(OutageCause? cause, ResourceStatus resource, NodeId from)
+    {
+        if (cause?.Code is not (StopCodes.Leader or StopCodes.Failed)) return cause;
+        foreach (var address in Resources)
+        {
+            var known = tracked.GetValueOrDefault(address.Spec.Name);
+            if ((known?.Serving ?? known?.Outage?.Interrupted) is not { LacksCarrier: true } served || served.Owner != from) continue;
+            var groups = new ColocationGroups(Resources);
+            if (groups.FindHead(address).Spec.Name == groups.FindHead(resource).Spec.Name)
+                return cause with { Text = $"the interface of {address.Spec.Name} had no carrier on {NameOf(from)}" };
+        }
+
+        return cause;
+    }
 
     /// <summary>Returns the detail of a stop that placement asked for. It is still in the state in which the stop began.</summary>
     private static NodeText? FindObstacle(ResourceStatus resource, RecordedStop stop) =>

@@ -49,7 +49,7 @@ internal sealed class ReportBacklog(HistoryEntryBuilder builder)
             });
         }
 
-        entries.AddRange(builder.CreateSettledLinkEntries(now));
+        entries.AddRange(builder.CreateSettledEntries(now));
         return entries;
     }
 }

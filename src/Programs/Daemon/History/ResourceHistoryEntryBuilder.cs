@@ -12,6 +12,9 @@ namespace Membership.Daemon.History;
 internal sealed class ResourceHistoryEntryBuilder(
     CurrentConfiguration current, MembershipTimeline membership, EarlierResourceEntries earlier)
 {
+    /// <summary>The time within which an owner repeats the troubles of its resources in a new view.</summary>
+    private static readonly TimeSpan TroubleReportTime = TimeSpan.FromSeconds(2);
+
     private readonly Dictionary<string, TrackedResource> _resources = new(StringComparer.Ordinal);
     private readonly List<(NodeId Sender, Operation.Ended Report)> _ends = [];   // applied since the previous primary state
     private IReadOnlyList<ResourceSpec> _specs = [];
@@ -32,6 +35,7 @@ internal sealed class ResourceHistoryEntryBuilder(
         var causes = new OutageCauseFinder(at, _resources, membership, current)
         {
             Ends = _ends.ToLookup(static end => end.Report.Name, StringComparer.Ordinal),
+            Resources = state.Resources,
             IsNewEra = isNewEra,
         };
         List<HistoryEntry> entries = CreateSectionChangeEntry(state, at) is { } sectionEntry ? [sectionEntry] : [];
@@ -40,6 +44,20 @@ internal sealed class ResourceHistoryEntryBuilder(
         if (isNewEra) membership.ForgetReturnedNodes();
         _ends.Clear();
         _era = state.Position.Era;
+        return entries;
+    }
+
+    /// <summary>Returns the entries for the recoveries that were held back and have not been contradicted. Called periodically.</summary>
+    public IReadOnlyList<HistoryEntry> CreateSettledEntries(DateTimeOffset now)
+    {
+        List<HistoryEntry> entries = [];
+        foreach (var tracked in _resources.Values)
+        {
+            if (tracked.Unconfirmed is not var (resource, at) || now - at < TroubleReportTime) continue;
+            EndOutage(tracked, resource, at, isLate: false, entries);
+            (tracked.Previous, tracked.Unconfirmed) = (resource, null);
+        }
+
         return entries;
     }
 
@@ -62,6 +80,7 @@ internal sealed class ResourceHistoryEntryBuilder(
     {
         var name = resource.Spec.Name;
         if (!_resources.TryGetValue(name, out var tracked)) tracked = _resources[name] = earlier.Resume(resource, at);
+        if (HoldBack(tracked, resource, state, at)) return;
         var isLate = WasDecidedElsewhere(tracked, resource, state, at);
         var hasEndedUnseen = resource.StartNumber != tracked.Previous.StartNumber
             || (tracked.Serving is not null && resource.State is ResourceState.Stopped or ResourceState.Failed);
@@ -86,6 +105,23 @@ internal sealed class ResourceHistoryEntryBuilder(
         if (tracked.Outage is { } outage && !situation.IsTransition)
             (outage.IsRetrying, outage.PendingStart) = (resource.State == ResourceState.Failed, null);
         tracked.Previous = resource;
+    }
+
+    /// <summary>Returns true if the resource may only seem to run, because the table has lost what it knew about it.</summary>
+    private bool HoldBack(TrackedResource tracked, ResourceStatus resource, FailoverState state, DateTimeOffset at)
+    {
+        (var unconfirmed, tracked.Unconfirmed) = (tracked.Unconfirmed, null);
+        if (resource.State != ResourceState.Running || tracked.Recorded is null or { State: ResourceState.Running }) return false;
+
+        // Whatever a restarting daemon has left on its node counts as running, even if it had not finished starting.
+        if (resource.Code == ReasonCodes.DaemonRestarting) return true;
+
+        // Each view begins without the troubles, and the owners then report them again.
+        var wasTroubled = resource.StartNumber == tracked.Previous.StartNumber && tracked.Previous.Code is ReasonCodes.ExternalRestart
+            or ReasonCodes.FailedAndStopping or ReasonCodes.ForeignMaster or ReasonCodes.HeldCheckFails or ReasonCodes.HeldNotRunning
+            or ReasonCodes.StatusUnknown;
+        if (wasTroubled && (unconfirmed is not null || state.Position.Era != _era)) tracked.Unconfirmed = (resource, unconfirmed?.At ?? at);
+        return tracked.Unconfirmed is not null;
     }
 
     /// <summary>Returns true if the status may date from a primary view without this daemon, so that its time is not known.</summary>

@@ -15,6 +15,9 @@ internal sealed class TrackedResource(ResourceStatus status)
     /// <summary>When the current start was first seen running.</summary>
     public DateTimeOffset ServingSince { get; set; }
 
+    /// <summary>A running status that has no entry yet, because its owner may still contradict it, and when it was first seen.</summary>
+    public (ResourceStatus Status, DateTimeOffset At)? Unconfirmed { get; set; }
+
     /// <summary>The current outage, or null if there is none.</summary>
     public Outage? Outage { get; set; }
 

@@ -241,7 +241,7 @@ public sealed class HistoryEntryBuilderTests
 
     private void HandleEvent(double at, RingEvent ringEvent) => RecordLines(_builder.CreateEntries(ringEvent, Start.AddSeconds(at)));
 
-    private void FlushSettledLinks(double at) => RecordLines(_builder.CreateSettledLinkEntries(Start.AddSeconds(at)));
+    private void FlushSettledLinks(double at) => RecordLines(_builder.CreateSettledEntries(Start.AddSeconds(at)));
 
     private void RecordLines(IEnumerable<HistoryEntry> entries) =>
         _lines.AddRange(

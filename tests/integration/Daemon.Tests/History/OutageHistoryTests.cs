@@ -183,6 +183,7 @@ public sealed class OutageHistoryTests
             RecordingCluster.Start, new Dictionary<string, TrackedResource>(), new(n3, configuration), configuration)
         {
             Ends = ends.ToLookup(static end => end.Report.Name),
+            Resources = [web],
             IsNewEra = false,
         };
 
@@ -265,6 +266,88 @@ public sealed class OutageHistoryTests
 
         Assert.Equal(["n1 left the cluster", "n1 has joined the cluster"], lab.History(2).Skip(before).Select(static entry => entry.Text));
         Assert.Single(lab.History(1), static entry => entry.State == "running");
+    }
+
+    [Theory]
+    [InlineData("running", true)]
+    [InlineData("running", false)]
+    [InlineData("starting", true)]
+    [InlineData("restarted outside", true)]
+    public void Daemon_restart_is_no_recovery(string state, bool isKeeperPrompt)
+    {
+        using var lab = new RecordingCluster("web prefer=1; mail with=web");
+        if (state == "starting")
+        {
+            lab[1].ResourcesThatHangOnStart.Add("mail");
+            lab.Cluster.ActOnResource("mail", ResourceAction.Restart);
+        }
+
+        if (state == "restarted outside") lab[1].ReportTrouble("mail", Trouble.Starting, "systemd restarts it");
+        lab.RunUntil(3);
+        var before = lab.History(2).Count;
+
+        Assert.True(lab[1].AnnounceRestart(TimeSpan.FromSeconds(10)));
+        lab.FormViews([2, 3]);
+        lab.RunUntil(4);
+        if (isKeeperPrompt) lab.RestartDaemon(1);
+        else lab[1].RestartDaemon();
+        if (isKeeperPrompt && state == "restarted outside") lab[1].ReportTrouble("mail", Trouble.Starting, "systemd restarts it");
+        lab.FormViews([1, 2, 3]);
+        lab.RunUntil(4.5);
+        if (!isKeeperPrompt) lab[1].SendKeeperReport();
+        lab.RunUntil(6);
+
+        Assert.Empty(lab.History(2).Skip(before).Where(static entry => entry.Kind != "view").Select(static entry => entry.Text));
+    }
+
+    [Fact]
+    public void Trouble_outlasts_the_restart_of_another_daemon_without_a_recovery()
+    {
+        using var lab = new RecordingCluster("web prefer=1");
+        lab[1].ReportTrouble("web", Trouble.Starting, "systemd restarts it");
+        lab.RunUntil(3);
+
+        lab.FormViews([1, 2]);
+        lab.RestartDaemon(3);
+        lab.FormViews([1, 2, 3]);
+        lab.RunUntil(10);
+
+        Assert.Single(lab.History(2), static entry => entry.State == "running");
+    }
+
+    [Fact]
+    public void Recovery_during_the_restart_of_the_owners_daemon_is_recorded_at_its_return()
+    {
+        using var lab = new RecordingCluster("web prefer=1");
+        lab[1].ReportTrouble("web", Trouble.Starting, "systemd restarts it");
+        lab.RunUntil(3);
+
+        Assert.True(lab[1].AnnounceRestart(TimeSpan.FromSeconds(10)));
+        lab.FormViews([2, 3]);
+        lab.RunUntil(4);
+        lab.RestartDaemon(1);
+        lab.FormViews([1, 2, 3]);
+        lab.RunUntil(10);
+
+        Assert.Equal(("running", RecordingCluster.Start.AddSeconds(4)), (lab.LastState(2, "web").State, lab.LastState(2, "web").At));
+    }
+
+    [Theory]
+    [InlineData("ip type=ip prefer=1; web with=ip")]
+    [InlineData("web prefer=1; ip type=ip with=web")]
+    public void Service_that_moves_with_its_address_names_the_lost_carrier(string resources)
+    {
+        using var lab = new RecordingCluster(resources);
+        lab.RunUntil(700);   // a new follower does not move its group
+
+        lab[1].ReportNotReady([new NotReadyResource("ip", NotReadyCause.NoCarrier)]);
+        lab.RunUntil(701);
+        lab[1].FailResource("ip");
+        lab.RunUntil(705);
+
+        var end = lab.LastState(2, "web");
+        Assert.Equal("running", end.State);
+        Assert.Contains("no carrier", end.Reason, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -57,7 +57,11 @@ internal sealed class RecordingCluster : IDisposable
     public IReadOnlyList<FencingRecord> FencingRecords(int node) => _recorders[Cluster[node]].Fencing.Records;
 
     /// <summary>Runs the cluster until the given number of seconds after <see cref="Start"/>.</summary>
-    public void RunUntil(double seconds) => Cluster.RunForSeconds((Start.AddSeconds(seconds) - Now).TotalSeconds);
+    public void RunUntil(double seconds)
+    {
+        Cluster.RunForSeconds((Start.AddSeconds(seconds) - Now).TotalSeconds);
+        foreach (var (builder, entries, _) in _recorders.Values) entries.AddRange(builder.CreateSettledEntries(Now));
+    }
 
     /// <summary>Passes an event that makes no entry of its own to a node's history.</summary>
     public void Report(int node, NodeLogEvent fact) =>
