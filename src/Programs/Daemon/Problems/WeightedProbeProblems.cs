@@ -32,7 +32,8 @@ internal static class WeightedProbeProblems
             { ListedAfter = failed.Min(GetRecoveryTime) }
             : new Problem(
                 ProblemKind.WeightedProbesFail, $"{name}:{where}", ProblemLevel.Note, $"{name}: its {failure} on {where}.",
-                $"Repair what is probed on {where}, unless the probe is meant to fail there.");
+                $"Repair what is probed on {where}, unless the probe is meant to fail there.")
+            { MergeKey = probes };
         return problem with { SuggestedCommand = $"mbr why {name}" };
     }
 
