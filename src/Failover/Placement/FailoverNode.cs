@@ -228,7 +228,11 @@ public sealed class FailoverNode : IInlineReplicatedTable
                 OnEnded(ended with { Failure = failure }, effects);
                 break;
             case KeeperEvent.Troubled(var name, var number, var trouble, var reason) troubled:
-                OnTroubled(new Operation.Troubled(name, number, trouble, reason) { SurvivesFencing = troubled.SurvivesFencing });
+                OnTroubled(new Operation.Troubled(name, number, trouble, reason)
+                {
+                    SurvivesFencing = troubled.SurvivesFencing,
+                    AwaitsPackageUpgrade = troubled.AwaitsPackageUpgrade,
+                });
                 break;
             case KeeperEvent.ClaimsResolved(var name, var number, var claims):
                 _keeper.OnClaimsResolved(new(name, number, [.. claims.Select(ResourceClaim.Parse).OfType<ResourceClaim>()]), effects);
@@ -626,7 +630,8 @@ public sealed class FailoverNode : IInlineReplicatedTable
 
     private static bool IsForHistory(Operation operation) =>
         operation is Operation.Ended or Operation.Leaving or Operation.Departure or Operation.RestartAnnounced or Operation.FenceFinished
-            or Operation.FenceExpired or Operation.NodeProvedDown or Operation.ConfirmAbsence or Operation.PoweredOn;
+            or Operation.FenceExpired or Operation.NodeProvedDown or Operation.ConfirmAbsence or Operation.PoweredOn
+            or Operation.ResourceCommand { Action: ResourceAction.Clear };
 
     internal static Instant Min(Instant left, Instant right) => left < right ? left : right;
 }

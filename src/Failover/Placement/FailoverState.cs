@@ -84,6 +84,9 @@ public sealed record ResourceStatus(
     /// <summary>The members that could not start the resource now, in ascending order. The owner is never among them.</summary>
     public IReadOnlyList<NotReadyNode> NotReady { get; init; } = [];
 
+    /// <summary>The failures of the probes that are not required, by member. A probe without a result has not failed.</summary>
+    public IReadOnlyList<(NodeId Node, string Probe)> FailedWeightedProbes { get; init; } = [];
+
     /// <summary>The resource's network interface has no carrier on the owner.</summary>
     public bool LacksCarrier { get; init; }
 
@@ -227,8 +230,8 @@ public sealed record FailoverState(
         resource is { PinnedBy: not null, Owner: { } node } && (resource.NeedsOperator || Standby.Contains(node));
 
     /// <summary>
-    /// The operations since the previous state that tell why a resource ended, why a node left, or how a fencing operation ended. They are
-    /// for the history; the table itself keeps only their effects.
+    /// The operations since the previous state that tell why a resource ended, that its failures were cleared, why a node left, or how a
+    /// fencing operation ended. They are for the history; the table itself keeps only their effects.
     /// </summary>
     public IReadOnlyList<AppliedOperation> Applied { get; init; } = [];
 

@@ -92,10 +92,9 @@ public sealed record ResourceSpec(string Name, string Type, string Settings)
     /// </summary>
     public bool PinsDefaultStopTimeout { get; init; }
 
-    /// <summary>The configured time for a start, or the default. Most resources have none, and their settings are not parsed.</summary>
+    /// <summary>The configured time for a start, or the default.</summary>
     internal TimeSpan StartTimeout => TimeSpan.FromMilliseconds(
-        (Settings.Contains("start_timeout_ms", StringComparison.Ordinal) ? SettingsJson.TryRead<ResourceCommonSettings>(Settings) : null)
-            ?.StartTimeoutMs ?? ResourceDefaults.StartTimeoutMs);
+        CommonSettings.GetValue(this, static spec => SettingsJson.TryRead<ResourceCommonSettings>(spec.Settings) ?? new()).StartTimeoutMs);
 
     /// <summary>The value of <c>stop_timeout</c>, or null if the file omits that key.</summary>
     public TimeSpan? ConfiguredStopTimeout => PinsDefaultStopTimeout || StopTimeout != StopTimeoutDefault ? StopTimeout : null;
@@ -124,6 +123,9 @@ public sealed record ResourceSpec(string Name, string Type, string Settings)
 
     /// <summary>Those of <see cref="Probes"/> that exclude a node while they fail there.</summary>
     public IEnumerable<string> RequiredProbes => Probes.Where(ResourceProbe.IsRequired);
+
+    /// <summary>Those of <see cref="Probes"/> that only rank the nodes.</summary>
+    public IEnumerable<string> WeightedProbes => Probes.Where(static probe => !ResourceProbe.IsRequired(probe));
 
     /// <summary>The capabilities of <see cref="Type"/>.</summary>
     public ResourceDescriptor Capabilities => ResourceDescriptor.Named(Type);
@@ -199,6 +201,9 @@ public sealed record ResourceSpec(string Name, string Type, string Settings)
 
     /// <summary>The settings are parsed once. A field would take part in the record's equality and copies.</summary>
     private static readonly ConditionalWeakTable<ResourceSpec, IReadOnlyList<ResourceClaim>> DerivedClaims = [];
+
+    /// <inheritdoc cref="DerivedClaims"/>
+    private static readonly ConditionalWeakTable<ResourceSpec, ResourceCommonSettings> CommonSettings = [];
 
     /// <summary>
     /// How long probe results must be stable before they count, because nodes notice the same failure at different times.

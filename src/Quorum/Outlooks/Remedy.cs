@@ -24,6 +24,7 @@ public enum RemedyKind
 
     /// <summary>Repair the query that tells whether the resource is running on a node.</summary>
     RepairStatusQuery,
+    FinishUpgrade,
     RepairStop,
     RepairCopy,
     RepairReplication,

@@ -9,6 +9,7 @@ public enum WaitStep
     Decision,
     Start,
     Stop,
+    PackageUpgrade,
 
     /// <summary>The keeper repeats a status query that gave no answer.</summary>
     Check,

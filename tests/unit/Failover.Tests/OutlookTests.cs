@@ -11,14 +11,14 @@ public sealed class OutlookTests
     [Fact]
     public void Deadline_of_a_start_stays_the_same_through_other_changes_and_applies_to_the_group()
     {
-        var cluster = FailoverTestCluster.CreateFormed(3);
+        var cluster = FailoverTestCluster.CreateFormed(3, "idle only=2");
         cluster[1].ResourcesThatHangOnStart.Add("db");
-        cluster.ReloadResources("db prefer=1; ip with=db");
+        cluster.ReloadResources("idle only=2; db prefer=1; ip with=db");
         cluster.RunForSeconds(2);
         var first = Assert.IsType<Outlook.Until>(cluster.StatusOf("db").Outlook);
 
-        cluster.RunForSeconds(20);
         cluster.FormViews([1, 2]);
+        cluster.RunForSeconds(20);
 
         Assert.Equal(new Wait(WaitStep.Start, new NodeId(1), "db"), first.Wait);
         Assert.InRange(first.Deadline - cluster.Now, TimeSpan.FromSeconds(38), TimeSpan.FromSeconds(43));
@@ -56,7 +56,7 @@ public sealed class OutlookTests
         var cluster = FailoverTestCluster.CreateFormed(2, "ip only=1");
 
         cluster[1].ReportNotReady([new NotReadyResource("ip", NotReadyCause.NoCarrier)]);
-        cluster.Settle();
+        cluster.RunForSeconds(1);
 
         Assert.Equal([RemedyKind.PrepareNode], ListNeeds(cluster, "ip"));
         Assert.False(cluster.StatusOf("ip").NeedsOperator);
@@ -69,7 +69,8 @@ public sealed class OutlookTests
     public void Balancer_serves_only_with_a_server(ServerMode mode, string failure, RemedyKind? remedy)
     {
         const string Settings = """
-            {"address":"10.0.0.1","ports":[80],"protocol":"tcp","method":"nat","scheduler":"rr","servers":[{"address":"10.0.0.11","weight":1}]}
+            {"address":"10.0.0.1","ports":[80],"protocol":"tcp","method":"nat","scheduler":"rr",
+             "servers":[{"address":"10.0.0.11","weight":1}]}
             """;
         var intent = new ServerIntent("10.0.0.11", mode);
         var running = FailoverTestCluster.CreateFormed(1, "web").StatusOf("web");

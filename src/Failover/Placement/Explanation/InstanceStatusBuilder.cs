@@ -153,7 +153,10 @@ internal sealed class InstanceStatusBuilder(
         {
             Trouble.Starting => new(
                 ResourceState.Starting, node, new(ReasonCodes.ExternalRestart, $"it is being restarted outside the cluster: {reason}"),
-                outlooks.ForStart(entry, grant)),
+                trouble.AwaitsPackageUpgrade
+                    ? outlooks.Within(
+                        entry.Spec.StartTimeout, new(WaitStep.PackageUpgrade, node, name), new Remedy(RemedyKind.FinishUpgrade, node))
+                    : outlooks.ForStart(entry, grant)),
             Trouble.Stopping => new(
                 ResourceState.Stopping, node, new(ReasonCodes.FailedAndStopping, $"it failed: {reason}"), outlooks.ForStop(entry, grant)),
             Trouble.Stuck => new(

@@ -11,7 +11,7 @@ namespace Membership.Failover.Explanation;
 /// <summary>Describes the instances, absences and fencing for users. No decision reads the result.</summary>
 internal sealed class StatusBuilder(InstanceCatalog catalog, FencingPolicy fencing, QuorumState? quorum, WaitClock clock)
 {
-    private WaitSentences Waits => field ??= new(catalog.Activity.Nodes, fencing, Members);
+    private WaitOutlooks Outlooks => field ??= new(Nodes, fencing, quorum, Members, clock);
 
     /// <summary>The node is in a primary view. Otherwise the table is what the node last knew.</summary>
     public bool IsLive { get; init; }
@@ -27,8 +27,8 @@ internal sealed class StatusBuilder(InstanceCatalog catalog, FencingPolicy fenci
     /// <summary>Returns the state, without the standby nodes and the members' configurations.</summary>
     public FailoverState Build()
     {
-        var outlooks = new WaitOutlooks(Nodes, fencing, quorum, Waits, clock);
-        var instances = new InstanceStatusBuilder(catalog, quorum, fencing, Waits, outlooks, LeavingKeepers);
+        var instances =
+            new InstanceStatusBuilder(catalog, quorum, fencing, new WaitSentences(Nodes, fencing, Outlooks), Outlooks, LeavingKeepers);
         return FailoverState.Unknown with
         {
             IsPrimary = IsLive,
@@ -49,6 +49,8 @@ internal sealed class StatusBuilder(InstanceCatalog catalog, FencingPolicy fenci
 
     private ResourceStatus AddReadiness(ResourceStatus resource)
     {
+        if (IsLive && resource.Spec.Probes.Count > 0)
+            resource = resource with { FailedWeightedProbes = [.. FindFailedWeightedProbes(resource.Spec)] };
         List<NotReadyNode>? notReady = null;
         foreach (var member in IsLive ? Members : [])
         {
@@ -60,6 +62,12 @@ internal sealed class StatusBuilder(InstanceCatalog catalog, FencingPolicy fenci
 
         return notReady is null ? resource : resource with { NotReady = notReady };
     }
+
+    private IEnumerable<(NodeId, string)> FindFailedWeightedProbes(ResourceSpec spec) =>
+        from member in Members
+        from probe in spec.WeightedProbes
+        where (member.LatestProbeReport ?? member.FailedProbes).Contains(probe)
+        select (member.Node, probe);
 
     private Absence GetAbsence(NodeId node) => new(node, Nodes.Absences.Of(node));
 
@@ -108,7 +116,7 @@ internal sealed class StatusBuilder(InstanceCatalog catalog, FencingPolicy fenci
                 _ => "",
             },
             IsAwaited = isAwaited,
-            NeedsOperator = isAwaited && Waits.GetOutlook(node) is not { IsEnough: true },
+            NeedsOperator = isAwaited && Outlooks.GetFencing(node) is not { IsEnough: true },
         };
     }
 }

@@ -2,25 +2,15 @@ using System.Diagnostics;
 using Membership.Failover.Activity;
 using Membership.Failover.Fencing;
 using Membership.Failover.Lifecycle;
-using Membership.Failover.Planner;
+using Membership.Failover.Outlooks;
 using Membership.Links;
 using Membership.Quorum;
 
 namespace Membership.Failover.Explanation;
 
 /// <summary>Turns what an instance is waiting for into sentences that name the node.</summary>
-internal sealed class WaitSentences(NodeEvidence nodes, FencingPolicy fencing, IReadOnlyList<Candidate> members)
+internal sealed class WaitSentences(NodeEvidence nodes, FencingPolicy fencing, WaitOutlooks outlooks)
 {
-    private readonly Dictionary<NodeId, FencingOutlook?> _outlooks = [];
-
-    /// <summary>Returns the fencing outlook for a node. It depends on all instances, so it is computed once per node.</summary>
-    public FencingOutlook? GetOutlook(NodeId node) =>
-        _outlooks.TryGetValue(node, out var outlook) ? outlook : _outlooks[node] = fencing.GetOutlook(node);
-
-    /// <summary>Returns true if the member's last probe of the instance gave no definite answer.</summary>
-    public bool IsProbeFailing(string name, NodeId node) =>
-        members.Any(member => member.Node == node && member.NotReady?.GetValueOrDefault(name) == NotReadyCause.ProbeFails);
-
     public CodedSentence Describe(InstanceActivity instance, in StartWait wait) => wait.Kind switch
     {
         WaitKind.Refused => Describe(instance, wait.Refusal, "it starts"),
@@ -125,11 +115,11 @@ internal sealed class WaitSentences(NodeEvidence nodes, FencingPolicy fencing, I
     private CodedSentence DescribeMissingProbe(string name, NodeId node) => new(
         ReasonCodes.NotProbed,
         !nodes.IsMember(node) ? $"node {node} is absent and has not been probed for it{DescribeFencing(node)}"
-        : IsProbeFailing(name, node) ? $"the probe on node {node} cannot tell whether it is active there"
+        : outlooks.IsProbeFailing(name, node) ? $"the probe on node {node} cannot tell whether it is active there"
         : nodes.IsAnswering(node) ? $"waiting for the probe on node {node}"
         : (NodeText)$"node {node} has not been probed for it, because its keeper does not answer");
 
-    private NodeText DescribeFencing(NodeId node) => GetOutlook(node) is { } outlook ? $"; {Describe(outlook)}" : NodeText.Empty;
+    private NodeText DescribeFencing(NodeId node) => outlooks.GetFencing(node) is { } outlook ? $"; {Describe(outlook)}" : NodeText.Empty;
 
     private static NodeText Describe(FencingOutlook outlook) => outlook.Kind switch
     {

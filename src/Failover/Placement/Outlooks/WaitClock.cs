@@ -1,4 +1,3 @@
-using Membership.Failover.Local;
 using Membership.Links;
 using Membership.Quorum;
 using Membership.Replication;
@@ -7,7 +6,7 @@ namespace Membership.Failover.Outlooks;
 
 /// <summary>Remembers when each wait began, so that its deadline stays the same from one description of the table to the next.</summary>
 /// <param name="timers">Null for a forecast, in which every wait has just begun.</param>
-internal sealed class WaitClock(LocalTimers? timers = null)
+internal sealed class WaitClock(ILocalTimers? timers = null)
 {
     /// <summary>The time in which the members order an operation and store it, after a timer has ended.</summary>
     private static readonly TimeSpan OrderingTime = TimeSpan.FromSeconds(3);
@@ -15,7 +14,7 @@ internal sealed class WaitClock(LocalTimers? timers = null)
     private Dictionary<(Wait, LogPosition), Instant> _earlier = [], _current = [];
     private Instant _now;
 
-    public LocalTimers? Timers => timers;
+    public ILocalTimers? Timers => timers;
 
     /// <summary>Begins a description. Any wait that the previous one did not ask for has ended.</summary>
     public WaitClock At(Instant now)

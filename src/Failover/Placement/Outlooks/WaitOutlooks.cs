@@ -1,7 +1,7 @@
 using Membership.Failover.Activity;
-using Membership.Failover.Explanation;
 using Membership.Failover.Fencing;
 using Membership.Failover.Lifecycle;
+using Membership.Failover.Planner;
 using Membership.Links;
 using Membership.Quorum;
 using Membership.Replication;
@@ -9,7 +9,8 @@ using Membership.Replication;
 namespace Membership.Failover.Outlooks;
 
 /// <summary>Finds the deadline or the remedies of an instance that has a node, but is not running there yet.</summary>
-internal sealed class WaitOutlooks(NodeEvidence nodes, FencingPolicy fencing, QuorumState? quorum, WaitSentences waits, WaitClock clock)
+internal sealed class WaitOutlooks(
+    NodeEvidence nodes, FencingPolicy fencing, QuorumState? quorum, IReadOnlyList<Candidate> members, WaitClock clock)
 {
     /// <summary>A daemon gives up on its keeper within this time of its start.</summary>
     private static readonly TimeSpan KeeperTime = TimeSpan.FromSeconds(15);
@@ -20,8 +21,18 @@ internal sealed class WaitOutlooks(NodeEvidence nodes, FencingPolicy fencing, Qu
     /// <summary>The time that the keeper needs to kill what has not stopped within its timeout.</summary>
     private static readonly TimeSpan KillTime = TimeSpan.FromSeconds(5);
 
+    private readonly Dictionary<NodeId, FencingOutlook?> _fencing = [];
+
     private TimeSpan LeaseWait => ReplicationOptions.GetLeaseExpiryWait(
         ReplicationOptions.LeaseDurationFor(quorum?.LongestLeases.LinkDown ?? TimeSpan.Zero));
+
+    /// <summary>Returns the fencing outlook for a node. It depends on all instances, so it is computed once per node.</summary>
+    public FencingOutlook? GetFencing(NodeId node) =>
+        _fencing.TryGetValue(node, out var outlook) ? outlook : _fencing[node] = fencing.GetOutlook(node);
+
+    /// <summary>Returns true if the member's last probe of the instance gave no definite answer.</summary>
+    public bool IsProbeFailing(string name, NodeId node) =>
+        members.Any(member => member.Node == node && member.NotReady?.GetValueOrDefault(name) == NotReadyCause.ProbeFails);
 
     /// <summary>Returns a wait that lasts at most for the given time in one view.</summary>
     public Outlook.Until Within(TimeSpan limit, Wait wait, params IEnumerable<Remedy> remedies) =>
@@ -79,7 +90,7 @@ internal sealed class WaitOutlooks(NodeEvidence nodes, FencingPolicy fencing, Qu
                 instance.GetNodesInDoubt(DoubtCause.Unmanaged).Select(each => new Remedy(RemedyKind.StopUnmanaged, each, name)));
         if (!nodes.IsAnswering(node)) return ForKeeper(node);
         Remedy[] remedies = [new(RemedyKind.RepairStatusQuery, node, name), new(RemedyKind.SkipProbe, node, name)];
-        return waits.IsProbeFailing(name, node) ? new Outlook.Needs(remedies) : ForAnswer(new Wait(WaitStep.Probe, node, name), remedies);
+        return IsProbeFailing(name, node) ? new Outlook.Needs(remedies) : ForAnswer(new Wait(WaitStep.Probe, node, name), remedies);
     }
 
     /// <summary>Returns how the cluster or an operator gets the proof that a node does not run an instance.</summary>
@@ -87,7 +98,7 @@ internal sealed class WaitOutlooks(NodeEvidence nodes, FencingPolicy fencing, Qu
     {
         if (nodes.IsRestarting(node)) return ForDaemonRestart(node);
         if (nodes.IsKeeperStarting(node)) return ForKeeper(node);
-        var (outlook, confirm) = (waits.GetOutlook(node), new Remedy(RemedyKind.ConfirmDown, node));
+        var (outlook, confirm) = (GetFencing(node), new Remedy(RemedyKind.ConfirmDown, node));
         if (outlook is { IsEnough: true }) return ForFencing(node, outlook, confirm);
 
         List<Remedy> remedies = [.. nodes.IsMember(node) ? [new Remedy(RemedyKind.RestartKeeper, node)] : Remedy.BringBack(node), confirm];

@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Text.Json;
-using Membership.Daemon.Resources;
 using Membership.Links;
 using Membership.Quorum;
 
@@ -9,10 +8,9 @@ namespace Membership.Daemon.Outlooks;
 /// <summary>Converts outlooks to API messages, with node names and the time that is left.</summary>
 /// <param name="nameOf">Returns a node's name in the form that commands accept.</param>
 /// <param name="now">The current time, on the clock of the deadlines.</param>
-/// <param name="known">The resource state; null for the outlook of quorum.</param>
-internal sealed class OutlookMapper(Func<NodeId, string> nameOf, Instant now, ResourceSnapshot? known = null)
+internal sealed class OutlookMapper(Func<NodeId, string> nameOf, Instant now)
 {
-    public RemedyCatalogue Remedies { get; } = new(nameOf, known);
+    public RemedyCatalogue Remedies { get; init; } = new(nameOf, [], static _ => null);
 
     public V1.Outlook ToProto(Outlook outlook)
     {
@@ -62,6 +60,7 @@ internal sealed class OutlookMapper(Func<NodeId, string> nameOf, Instant now, Re
             WaitStep.Decision => "the wait for the members' next decision",
             WaitStep.Start => $"the start of {name} on {node}",
             WaitStep.Stop => $"the stop of {name} on {node}",
+            WaitStep.PackageUpgrade => $"the package upgrade that has stopped {name} on {node}",
             WaitStep.Check => $"the next check of {name} on {node}",
             WaitStep.Probe => $"the probe of {name} on {node}",
             WaitStep.Keeper => $"the wait for the keeper of {node}",

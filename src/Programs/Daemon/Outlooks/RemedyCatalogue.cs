@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Globalization;
-using Membership.Daemon.Resources;
 using Membership.Failover;
 using Membership.KeeperContract;
 using Membership.Links;
@@ -12,17 +11,18 @@ namespace Membership.Daemon.Outlooks;
 
 /// <summary>The wording and the command of each remedy. It decides nothing: the cores choose the remedies.</summary>
 /// <param name="nameOf">Returns a node's name in the form that commands accept.</param>
-/// <param name="known">The resource state, which has the details of a remedy's resource.</param>
-internal sealed class RemedyCatalogue(Func<NodeId, string> nameOf, ResourceSnapshot? known)
+/// <param name="resources">The resources that remedies may concern.</param>
+/// <param name="getMissingSince">Returns since when the cluster has waited for a node, or null if it does not.</param>
+internal sealed class RemedyCatalogue(
+    Func<NodeId, string> nameOf, IReadOnlyList<ResourceStatus> resources, Func<NodeId, DateTimeOffset?> getMissingSince)
 {
     public const string RestartKeeperCommand = "systemctl restart membership-keeper";
 
     private const string SplitBrain = "otherwise it causes split brain";
 
-    private Dictionary<string, ResourceStatus> Resources =>
-        field ??= known?.State.Resources.ToDictionary(static each => each.Spec.Name) ?? [];
+    private Dictionary<string, ResourceStatus> Resources => field ??= resources.ToDictionary(static each => each.Spec.Name);
 
-    private ColocationGroups Groups => field ??= new ColocationGroups(known?.State.Resources ?? []);
+    private ColocationGroups Groups => field ??= new ColocationGroups(resources);
 
     public V1.Remedy Describe(Remedy remedy)
     {
@@ -52,6 +52,8 @@ internal sealed class RemedyCatalogue(Func<NodeId, string> nameOf, ResourceSnaps
             RemedyKind.RepairProbedService => Do($"Repair what the probes of {name} check on {node}"),
             RemedyKind.RepairStatusQuery =>
                 Do($"Repair the probe of {name} on {node}, whose error is in the keeper's log", "journalctl -n 20 -u membership-keeper", node),
+            RemedyKind.FinishUpgrade =>
+                Do($"Finish the package upgrade on {node}: answer its question, or complete it if it was interrupted", "dpkg --audit", node),
             RemedyKind.RepairStop => Do($"Remove what keeps {name} from stopping on {node}; the keeper keeps trying"),
             RemedyKind.RepairCopy => Do($"Repair the copy of {name} on {node}", show),
             RemedyKind.RepairReplication => Do($"Check the disks of {name} and the replication link from {node}", show),
@@ -73,7 +75,7 @@ internal sealed class RemedyCatalogue(Func<NodeId, string> nameOf, ResourceSnaps
                 $"mbr resource promote {name} {(node.Length > 0 ? node : "NODE")}"),
             RemedyKind.AllowAnotherNode => Do($"Allow {name} another node in the configuration, under only: or apart:", $"mbr why {name}"),
             RemedyKind.MakeRoom => Do("Stop a resource that needs the same capacity, or raise has: of a node"),
-            RemedyKind.ResolveConflict => Do($"Correct or remove one of the two resources in the configuration", show),
+            RemedyKind.ResolveConflict => Do($"Correct or remove {name}, or the resource that conflicts with it, in the configuration"),
             RemedyKind.StopCopy => With(
                 Do($"Go on without the copy on {node}", $"mbr resource stop {name}@{node}"), "",
                 "the other copies are not compared with it"),
@@ -143,7 +145,7 @@ internal sealed class RemedyCatalogue(Func<NodeId, string> nameOf, ResourceSnaps
     /// This host has been running since that time. So of two nodes that are partitioned from each other, only one can truthfully be
     /// confirmed down.
     /// </summary>
-    private string DescribeReboot(Remedy remedy) => remedy.Node is { } node && known?.GetMissingSince(node) is { } time
+    private string DescribeReboot(Remedy remedy) => remedy.Node is { } node && getMissingSince(node) is { } time
         ? string.Create(CultureInfo.InvariantCulture, $", or has been rebooted since {time:yyyy-MM-dd HH:mm:ss} UTC")
         : "";
 }

@@ -62,13 +62,14 @@ internal static class KeeperProblems
             yield return new Problem(
                 ProblemKind.KeeperVersion, self, $"The keeper on {self} is older than release 0.1.0, and the daemon cannot use it.",
                 $"Restart membership-keeper on {self}. Its services keep running if that happens before their lease ends.")
-            { SuggestedCommand = RestartCommand, NodeToRunCommandOn = self, IsObservedLocally = true };
+            { SuggestedCommand = RestartCommand, NodeToRunCommandOn = self, IsObservedLocally = true, MergeKey = "" };
         if (facts.Keeper is { IsResponding: true, Version: { } version } && version != DaemonVersion.Text)
             yield return new Problem(
                 ProblemKind.KeeperVersion, self,
                 $"The keeper on {self} runs version {Printable.Quote(version)}, but the daemon runs {DaemonVersion.Text}.",
                 $"Restart membership-keeper on {self}. Its services keep running.")
             {
+                MergeKey = version,
                 SuggestedCommand = RestartCommand,
                 NodeToRunCommandOn = self,
                 IsObservedLocally = true,
@@ -107,6 +108,9 @@ internal static class KeeperProblems
             "checks-fail" => new Problem(
                 ProblemKind.ResourceChecksFail, finding.Name, text,
                 "Repair the service or what it depends on. The cluster restarts it only when enough checks fail in a row."),
+            "check-overdue" => new Problem(
+                ProblemKind.ResourceChecksFail, finding.Name, text,
+                $"Look for a hung disk or file system on {self}, and check that the service works. The cluster does not act on this."),
             "writes-fail" => new Problem(
                 ProblemKind.FileSystemUnwritable, finding.Name, text,
                 "Free space, or end the freeze with `fsfreeze --unfreeze`. The cluster does not act, because a move would not help."),
@@ -131,7 +135,8 @@ internal static class KeeperProblems
                 + "An exclusive resource does not start while its state on a node is unknown."),
             _ => new Problem(
                 ProblemKind.ServiceStartsAutomatically, $"{finding.Name}:{self}", text,
-                $"Disable its automatic start on {self}. Only the cluster should start this service."),
+                $"Disable its automatic start on {self}. Only the cluster should start this service.")
+            { MergeKey = finding.Text },
         };
         return problem with { SuggestedCommand = finding.Command, NodeToRunCommandOn = self, IsObservedLocally = true };
     }
@@ -141,7 +146,7 @@ internal static class KeeperProblems
         ProblemKind.ResourcesSectionMismatch, node,
         $"The resources section in the configuration file of {node} differs from the active configuration.",
         "Copy the correct file to all nodes, then reload the configuration.")
-    { SuggestedCommand = "mbr config reload" };
+    { SuggestedCommand = "mbr config reload", MergeKey = "" };
 
     private static string AdviseOnHealth(List<string> redAttributes, string node)
     {

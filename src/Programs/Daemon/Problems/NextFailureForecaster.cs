@@ -62,7 +62,8 @@ internal sealed class NextFailureForecaster(RingHost host, TimeProvider time)
         if (facts.Quorum is not { View: not null } quorum || !facts.IsFresh) return last?.Text ?? "";
         var resources = facts.Resources?.State.Resources ?? [];
         var notReadyCount = resources.Sum(static resource => resource.NotReady.Count);
-        var diskFullNodes = problems.Where(ProblemKind.DiskFull.Matches).Select(static problem => problem.About).ToHashSet();
+        var diskFullNodes = problems.Where(static problem => ProblemKind.DiskFull.Matches(problem.Id))
+            .Select(static problem => problem.About).ToHashSet();
         var outages = DescribeOutages(problems.Where(OutageProblems.IsOutage).Select(static problem => problem.About));
         var fallback = last?.Quorum == quorum && last.NotReadyCount == notReadyCount && last.Outages == outages ? last.Text : "";
         var failingNodes = quorum.View.Members.Select(static member => member.Node)

@@ -1,4 +1,3 @@
-using Membership.Daemon.Outlooks;
 using Membership.Failover;
 using Membership.Quorum;
 using Membership.Requests;
@@ -21,26 +20,28 @@ internal static class OutageProblems
     private static readonly ProblemKind[] Kinds =
     [
         ProblemKind.ResourceDown, ProblemKind.ResourceUnknown, ProblemKind.ResourceMoving, ProblemKind.HeldResourceFaulty,
-        ProblemKind.WritesBlocked, ProblemKind.BalancerEmpty,
+        ProblemKind.WritesBlocked, ProblemKind.BalancerEmpty, ProblemKind.WeightedProbesFail,
     ];
 
     /// <summary>Returns true if a problem means that its subject is not serving.</summary>
     public static bool IsOutage(V1.Problem problem) =>
-        problem.Level != ProblemLevel.Note && Array.Exists(Kinds, kind => kind.Matches(problem));
+        problem.Level != ProblemLevel.Note && Array.Exists(Kinds, kind => kind.Matches(problem.Id));
 
     public static IEnumerable<Problem> Detect(ProblemFacts facts)
     {
         if (facts.Resources is not { State: { IsPrimary: true } state } known) yield break;
-        var (outlooks, groups) = (new OutlookMapper(facts.NameOf, known.Now, known), new ColocationGroups(state.Resources));
+        var (outlooks, groups) = (known.CreateOutlookMapper(facts.NameOf), new ColocationGroups(state.Resources));
+        var byName = state.Resources.ToDictionary(static resource => resource.Spec.Name);
         Dictionary<object, string> firstByCause = [];
         foreach (var resource in state.Resources.Where(static resource => resource.IsOut))
         {
-            var cause = GetCause(resource, groups);
-            firstByCause.TryAdd(cause, resource.Spec.Name);
+            var root = resource.RootCause is { } name ? byName[name] : resource;
+            var cause = GetCause(root, groups);
+            firstByCause.TryAdd(cause, root.Spec.Name);
             var problem = Describe(facts, resource).WithOutlook(outlooks.ToProto(resource.Outlook));
             yield return problem with
             {
-                RootCause = resource.RootCause is { } root ? root : firstByCause[cause],
+                RootCause = firstByCause[cause],
                 ListedAfter = resource.Outlook is Outlook.Until { Wait.Step: WaitStep.Probe } ? ProbeWaitListedAfter : TimeSpan.Zero,
             };
         }

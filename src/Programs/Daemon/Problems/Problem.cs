@@ -13,7 +13,7 @@ internal sealed record Problem(ProblemKind Kind, string Subject, ProblemLevel Le
 {
     /// <summary>Creates a problem with the default level of its kind.</summary>
     public Problem(ProblemKind kind, string subject, string text, string nextStep)
-        : this(kind, subject, kind.Levels[0], text, nextStep)
+        : this(kind, subject, (ProblemLevel)kind.Levels[0], text, nextStep)
     {
     }
 
@@ -37,6 +37,12 @@ internal sealed record Problem(ProblemKind Kind, string Subject, ProblemLevel Le
 
     /// <summary>The ids of other members' problems that give another cause for the same symptom. They are not listed.</summary>
     public IReadOnlyList<string> Supersedes { get; init; } = [];
+
+    /// <summary>
+    /// For a note whose subject ends with a node's name: the values in its texts other than that name, which may be none. The notes of
+    /// several nodes with the same key are shown as one. If null, the note is never merged.
+    /// </summary>
+    public string? MergeKey { get; init; }
 
     /// <summary>The resource under whose problem this one is shown, which may be its own subject. Null if it stands alone.</summary>
     public string? RootCause { get; init; }

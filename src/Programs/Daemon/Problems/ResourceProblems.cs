@@ -11,7 +11,7 @@ internal static class ResourceProblems
     public static IEnumerable<Problem> Detect(ProblemFacts facts)
     {
         if (facts.Resources is not { State: { IsPrimary: true } state } known) yield break;
-        var (outlooks, groups) = (new OutlookMapper(facts.NameOf, known.Now, known), new ColocationGroups(state.Resources));
+        var (outlooks, groups) = (known.CreateOutlookMapper(facts.NameOf), new ColocationGroups(state.Resources));
 
         // The problem of an unavailable node covers its copies.
         foreach (var resource in state.Resources.Where(static each =>

@@ -14,7 +14,7 @@ internal static class SuccessorProblems
     public static IEnumerable<Problem> Detect(ProblemFacts facts)
     {
         if (facts.Resources is not { State: { IsPrimary: true } state } known) yield break;
-        var (outlooks, groups) = (new OutlookMapper(facts.NameOf, known.Now, known), new ColocationGroups(state.Resources));
+        var (outlooks, groups) = (known.CreateOutlookMapper(facts.NameOf), new ColocationGroups(state.Resources));
         var wanted = state.Resources.Where(static resource => resource is { IsStopped: false, IsRemoved: false }).ToList();
         foreach (var resource in wanted.Where(static resource => resource.Owner is not null))
         {

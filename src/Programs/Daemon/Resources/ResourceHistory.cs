@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Membership.Daemon.Outlooks;
 using Membership.Daemon.Streams;
 using Membership.Failover;
 using Membership.Links;
@@ -18,6 +19,9 @@ internal sealed record ResourceSnapshot(FailoverState State, ulong Revision, lon
     /// For each absent node that the cluster is waiting for, the time at which this daemon began to wait, in CLOCK_MONOTONIC nanoseconds.
     /// </summary>
     public IReadOnlyDictionary<Absence, long> MissingSince { get; init; } = new Dictionary<Absence, long>();
+
+    /// <summary>The recent failures of each resource that has any, by name.</summary>
+    public IReadOnlyDictionary<string, FailureStreak> FailureStreaks { get; init; } = new Dictionary<string, FailureStreak>();
 
     /// <summary>The zero of the instants in <see cref="State"/>, in CLOCK_MONOTONIC nanoseconds.</summary>
     public long ClockOrigin { get; init; }
@@ -39,6 +43,9 @@ internal sealed record ResourceSnapshot(FailoverState State, ulong Revision, lon
         return null;
     }
 
+    public OutlookMapper CreateOutlookMapper(Func<NodeId, string> nameOf) =>
+        new(nameOf, Now) { Remedies = new RemedyCatalogue(nameOf, State.Resources, GetMissingSince) };
+
     /// <summary>Returns the whole seconds, rounded up, until an instant of the state; null if it has passed.</summary>
     public long? GetSecondsUntil(Instant instant) => (instant - Now).TotalSeconds is > 0 and var left ? (long)Math.Ceiling(left) : null;
 
@@ -51,6 +58,7 @@ internal sealed class ResourceHistory : RevisionHistory<ResourceSnapshot>
 {
     private long _earlierLeasesExpiredSince;
     private Dictionary<Absence, long> _missingSince = [];
+    private IReadOnlyDictionary<string, FailureStreak> _failureStreaks = new Dictionary<string, FailureStreak>();
 
     /// <summary>Appends a new resource state. Called on the ring thread.</summary>
     /// <param name="state">The new state.</param>
@@ -61,9 +69,11 @@ internal sealed class ResourceHistory : RevisionHistory<ResourceSnapshot>
         if (!state.IsClear) _earlierLeasesExpiredSince = 0;
         else if (_earlierLeasesExpiredSince == 0) _earlierLeasesExpiredSince = time;
         _missingSince = state.Awaited.ToDictionary(static absence => absence, absence => _missingSince.GetValueOrDefault(absence, time));
+        _failureStreaks = FailureStreak.Update(_failureStreaks, state, now);
         Append(new ResourceSnapshot(state, NextRevision, _earlierLeasesExpiredSince)
         {
             MissingSince = _missingSince,
+            FailureStreaks = _failureStreaks,
             ClockOrigin = time - now.Nanoseconds,
         });
     }

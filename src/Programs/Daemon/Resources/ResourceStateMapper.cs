@@ -20,7 +20,7 @@ internal sealed class ResourceStateMapper(CurrentConfiguration configuration, Qu
 
     public Proto.ResourceTable ToProto(ResourceSnapshot known)
     {
-        var (state, outlooks) = (known.State, CreateOutlookMapper(known));
+        var (state, outlooks) = (known.State, known.CreateOutlookMapper(configuration.GetDisplayName));
         return new Proto.ResourceTable
         {
             Resources = { state.Resources.Select(resource => ToProto(known, resource, outlooks)) },
@@ -187,7 +187,7 @@ internal sealed class ResourceStateMapper(CurrentConfiguration configuration, Qu
         if (named[0].Spec.IsPrimaryRole) named = [named[0]];
 
         // A copy that does not run needs the explanation most.
-        var outlooks = CreateOutlookMapper(known);
+        var outlooks = known.CreateOutlookMapper(configuration.GetDisplayName);
         var visible = ToProto(known, named.Find(static each => each.NeedsOperator) ?? named[0], outlooks);
         return new Proto.ExplainResourceResponse
         {
@@ -208,8 +208,6 @@ internal sealed class ResourceStateMapper(CurrentConfiguration configuration, Qu
             },
         };
     }
-
-    private OutlookMapper CreateOutlookMapper(ResourceSnapshot known) => new(configuration.GetDisplayName, known.Now, known);
 
     /// <summary>Outside a primary view, every resource waits for what the quorum waits for.</summary>
     private Proto.ResourceStatus ToProto(ResourceSnapshot known, ResourceStatus resource, OutlookMapper outlooks)

@@ -1,5 +1,4 @@
 using System.Globalization;
-using Membership.Daemon.Outlooks;
 using Membership.Daemon.Problems;
 using Membership.Failover;
 using Membership.Failover.Tests;
@@ -72,7 +71,7 @@ public sealed class BlockedStateTests
     private static V1.Outlook FindOutlook(FailoverTestCluster lab)
     {
         var facts = CollectFacts(lab);
-        return new OutlookMapper(facts.NameOf, lab.Now, facts.Resources).ToProto(lab.StatusOf("db").Outlook);
+        return facts.Resources!.CreateOutlookMapper(facts.NameOf).ToProto(lab.StatusOf("db").Outlook);
     }
 
     /// <summary>
@@ -82,8 +81,7 @@ public sealed class BlockedStateTests
     {
         (state.Repair ?? state.Finish)?.Invoke(lab);
         var remedy = outlook.Remedies.FirstOrDefault(static each =>
-            each is { Code: not ("bring-back" or "repair-status-query"), Command.Length: > 0 } && !each.Command.StartsWith("mbr why")
-            && !each.Command.StartsWith("mbr resource show"));
+            each is { Code: not ("bring-back" or "repair-status-query"), Command.Length: > 0 } && !each.Command.StartsWith("mbr why"));
         if (remedy is not null && state.Finish is null && (state.Repair is null || remedy.Precondition == "" || remedy.Code == "release"))
             Run(lab, remedy.Command, remedy.On);
     }

@@ -6,20 +6,19 @@ namespace Membership.Daemon.Tests.Problems;
 /// <summary>Tests that equal notes of several nodes are shown as one.</summary>
 public sealed class NoteMergerTests
 {
-    private readonly ProblemRegistry _registry = new(new NodeId(1), TimeProvider.System);
+    private readonly ReportingMember _local = new(new NodeId(1), TimeProvider.System);
 
     [Fact]
     public void Equal_notes_of_several_members_become_one_note_that_names_them_all()
     {
         foreach (var node in (ushort[])[10, 2])
-            _registry.ReceiveReport(new(node), new ProblemRegistry(new(node), TimeProvider.System).BuildReport(Detect(node))!);
+            _local.Reports.Receive(new(node), new ReportingMember(new(node), TimeProvider.System).BuildReport(Detect(node))!);
 
-        var note = Assert.Single(NoteMerger.Merge(_registry.RebuildProblemList(Detect(1))));
+        var note = Assert.Single(NoteMerger.Merge(_local.Registry.RebuildProblemList(Detect(1))));
 
         Assert.Equal(
-            ("stalls:n1", "The daemon on each of n1, n2 and n10 stalled within the last minute because it got no CPU time.",
-                "Check for high load, swapping or a paused virtual machine on each of these nodes."),
-            (note.Id, note.Text, note.Next));
+            ("stalls:n1", "The daemon on n1 stalled within the last minute because it got no CPU time. The same applies to n2 and n10."),
+            (note.Id, note.Text));
         Assert.Equal(["stalls:n1", "stalls:n2", "stalls:n10"], note.MergedIds);
         Assert.Equal([1u, 2u, 10u], note.ToldBy);
     }
@@ -27,17 +26,30 @@ public sealed class NoteMergerTests
     [Fact]
     public void Warnings_and_notes_that_differ_in_more_than_the_node_stay_separate()
     {
-        var problems = _registry.RebuildProblemList(
+        var problems = _local.Registry.RebuildProblemList(
         [
-            new Problem(ProblemKind.DiskFull, "n1", "The disk of n1 is full.", ""),
-            new Problem(ProblemKind.DiskFull, "n2", "The disk of n2 is full.", ""),
-            new Problem(ProblemKind.KeeperVersion, "n1", "The keeper on n1 runs version 1.", ""),
-            new Problem(ProblemKind.KeeperVersion, "n2", "The keeper on n2 runs version 2.", ""),
-            new Problem(ProblemKind.RestartNeeded, "n1", "The file of n1 has changed.", "") { SuggestedCommand = "one" },
-            new Problem(ProblemKind.RestartNeeded, "n2", "The file of n2 has changed.", "") { SuggestedCommand = "another" },
+            new Problem(ProblemKind.DiskFull, "n1", "The disk of n1 is full.", "") { MergeKey = "" },
+            new Problem(ProblemKind.DiskFull, "n2", "The disk of n2 is full.", "") { MergeKey = "" },
+            new Problem(ProblemKind.KeeperVersion, "n1", "The keeper on n1 runs version 1.", "") { MergeKey = "1" },
+            new Problem(ProblemKind.KeeperVersion, "n2", "The keeper on n2 runs version 2.", "") { MergeKey = "2" },
+            new Problem(ProblemKind.RestartNeeded, "n1", "The file of n1 has changed.", "") { SuggestedCommand = "one", MergeKey = "" },
+            new Problem(ProblemKind.RestartNeeded, "n2", "The file of n2 has changed.", "") { SuggestedCommand = "two", MergeKey = "" },
+            new Problem(ProblemKind.ServiceStartsAutomatically, "web:n1", "It starts on n1.", "") { MergeKey = "" },
+            new Problem(ProblemKind.ServiceStartsAutomatically, "db:n2", "It starts on n2.", "") { MergeKey = "" },
         ]);
 
         Assert.Equal(problems, NoteMerger.Merge(problems));
+    }
+
+    [Fact]
+    public void Note_of_a_member_that_sends_no_merge_key_is_shown_unchanged()
+    {
+        var older = Assert.Single(Detect(2)) with { MergeKey = null };
+        _local.Reports.Receive(new(2), new ReportingMember(new(2), TimeProvider.System).BuildReport([older])!);
+
+        var notes = NoteMerger.Merge(_local.Registry.RebuildProblemList(Detect(1)));
+
+        Assert.Equal([Detect(1)[0].Text, older.Text], notes.Select(static note => note.Text).Order());
     }
 
     [Theory]
@@ -47,13 +59,13 @@ public sealed class NoteMergerTests
     {
         Problem[] notes = [.. Detect(1), .. Detect(2), .. Detect(3)];
         IEnumerable<string> ListHidden() =>
-            _registry.RebuildProblemList(notes).Where(static note => note.HiddenMs > 0).Select(static note => note.Id).Order();
+            _local.Registry.RebuildProblemList(notes).Where(static note => note.HiddenMs > 0).Select(static note => note.Id).Order();
         Assert.Empty(ListHidden());
 
-        _registry.Hide(id, TimeSpan.FromHours(1));
+        _local.Registry.Hide(id, TimeSpan.FromHours(1));
         Assert.Equal(hidden.Split(' '), ListHidden());
 
-        _registry.Hide(id, TimeSpan.Zero);
+        _local.Registry.Hide(id, TimeSpan.Zero);
         Assert.Empty(ListHidden());
     }
 

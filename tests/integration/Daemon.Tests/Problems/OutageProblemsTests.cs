@@ -46,9 +46,9 @@ public sealed class OutageProblemsTests
     [InlineData(90, "Overdue: the start of db on n1 should have ended ", "journalctl -n 20 -u membership-keeper")]
     public void Start_of_a_group_is_one_warning_with_a_deadline(int seconds, string advice, string command)
     {
-        var lab = FailoverTestCluster.CreateFormed(3);
+        var lab = FailoverTestCluster.CreateFormed(3, "idle only=2");
         lab[1].ResourcesThatHangOnStart.Add("db");
-        lab.ReloadResources("db prefer=1; ip with=db");
+        lab.ReloadResources("idle only=2; db prefer=1; ip with=db");
         lab.RunForSeconds(seconds);
 
         var problems = List(lab);
@@ -63,7 +63,7 @@ public sealed class OutageProblemsTests
     {
         var node = lab[2];
         var facts = new ProblemFactsBuilder(3) { Resources = node.Failover.State, ResourceTime = lab.Now }.Facts;
-        var registry = new ProblemRegistry(node.Id, new FakeTimeProvider());
+        var registry = new ReportingMember(node.Id, new FakeTimeProvider()).Registry;
         registry.RebuildProblemList([.. OutageProblems.Detect(facts), .. ResourceProblems.Detect(facts)]);
         return registry.ListMerged();
     }

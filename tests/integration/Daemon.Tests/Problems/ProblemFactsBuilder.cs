@@ -66,6 +66,8 @@ internal sealed class ProblemFactsBuilder
     /// <summary>The current time on the clock of <see cref="Resources"/>.</summary>
     public Instant ResourceTime { get; init; } = Now;
 
+    public V1.WitnessState? Witness { get; init; }
+
     /// <summary>The quorum state. It does not follow changes to the nodes.</summary>
     public QuorumState Quorum { get; set; } = new(null, true, 3, 2, 3, "", [], 1, false, false, default);
 
@@ -75,7 +77,7 @@ internal sealed class ProblemFactsBuilder
             ? null
             : new ResourceSnapshot(Resources, 1, 0) { ClockOrigin = Stopwatch.GetTimestamp() - ResourceTime.Nanoseconds },
         ProcessMetricsSnapshot.Capture(new DaemonCounters(TimeProvider.System), "k", "/"),
-        new QuorumProtoMapper(_current, new ViewProtoMapper(_current)));
+        new QuorumProtoMapper(_current, new ViewProtoMapper(_current), () => Witness));
 
     private RingSnapshot Ring => new(
         _configuration, Now, TotemState.Operational, null, Quorum, "", ReachableNodes, [.. _peers.Values],
