@@ -230,7 +230,9 @@ internal sealed class KeeperHarness : IAsyncDisposable
         Cgroup?.Remove();
         Lease.Dispose();
         File.Delete(KeeperDirectory.GetLockCommandSocketPath(Directory));
-        if (_usesTmpfs) ExternalCommand.Run("umount", Directory);
+
+        // A child that another test has just forked still has this process's mapping of the lease.
+        if (_usesTmpfs) ExternalCommand.Run("umount", "--lazy", Directory);
         System.IO.Directory.Delete(Directory, recursive: true);
         Errors.ThrowIfAny();
     }
