@@ -31,7 +31,7 @@ public sealed class RideThrough
     internal Instant NextDeadline =>
         FailoverNode.Min(FailoverNode.Min(_graces.NextDeadline, _resourceGraces.NextDeadline), _reliability.NextDeadline);
 
-    internal IReadOnlyDictionary<NodeId, Instant> GraceEnds => _graces.Ends;
+    internal (Instant End, TimeSpan Length)? FindGrace(NodeId node) => _graces.Find(node);
 
     internal Instant LeaseEnd => _suspensions.LeaseEnd;
 
@@ -81,6 +81,6 @@ public sealed class RideThrough
         if (!_context.IsLive || _context.Grace == TimeSpan.Zero) return;
         var fencing = _context.Table.Fencing;
         var endangered = fencing.KnownNodes.Where(node => !_context.Table.IsMember(node) && fencing.GetNeed(node) == FencingNeed.Off);
-        foreach (var node in endangered.Union(_graces.Ends.Keys)) effects.EndHoldDown(node);
+        foreach (var node in endangered.Union(_graces.Nodes)) effects.EndHoldDown(node);
     }
 }

@@ -17,7 +17,7 @@ internal sealed class CopyFindings(InstanceEntry role, CopySet set, WaitOutlooks
         if (set.Request is { } request)
             return Finding.Blocked(
                 new(ReasonCodes.PromotionPending, $"an operator is promoting the copy on node {request.Node}"),
-                WaitFor(WaitStep.RoleChange, request.Node));
+                AwaitPeer(request.Node) ?? WaitFor(WaitStep.RoleChange, request.Node));
         if (set.Record is not { } record)
             return Finding.Blocked(
                 new(ReasonCodes.NeverPromoted, "no copy has been promoted yet"), new Outlook.Needs(ListFirstPromotions()));
@@ -64,7 +64,8 @@ internal sealed class CopyFindings(InstanceEntry role, CopySet set, WaitOutlooks
         if (!set.IsCurrent)
             return Describe(
                 $"{WaitSentences.ListNodes(set.Unheard)} may have a newer in-sync record, and is absent or has lost its state directory",
-                new Outlook.Needs([.. BringBack(set.Unheard), .. ListStatements(), new(RemedyKind.LoseWrites, primary, Name)]));
+                AwaitPeer(primary)
+                    ?? new Outlook.Needs([.. BringBack(set.Unheard), .. ListStatements(), new(RemedyKind.LoseWrites, primary, Name)]));
         if (set.Copies.Count - missing.Count < set.Replication.MinInSync)
         {
             remedies.Add(new Remedy(RemedyKind.LowerMinInSync, Resource: Name));
@@ -77,12 +78,11 @@ internal sealed class CopyFindings(InstanceEntry role, CopySet set, WaitOutlooks
             return Describe(wait, new Outlook.Needs(new Remedy(RemedyKind.RepairReplication, primary, Name)));
 
         // After an operator has overridden the quorum, only a new branch gives the record new voters.
-        var pair = set.Record?.Voters.FirstOrDefault(static voters => voters.IsPair);
-        return Describe(
-            $"the in-sync set cannot be changed until the absent nodes return{(pair is null ? "" : " or are confirmed down")}",
-            pair?.Votes.Select(static voter => (NodeId?)voter.Node).FirstOrDefault(node => node != primary) is { } peer
-                ? waits.ForNode(role.Activity, peer)
-                : new Outlook.Needs([.. remedies, new(RemedyKind.LoseWrites, primary, Name)]));
+        return AwaitPeer(primary) is { } proof
+            ? Describe("the in-sync set cannot be changed until the absent node returns or is known to be off", proof)
+            : Describe(
+                "the in-sync set cannot be changed without the votes of the absent nodes",
+                new Outlook.Needs([.. remedies, new(RemedyKind.LoseWrites, primary, Name)]));
 
         static (CodedSentence, Outlook) Describe(NodeText cause, Outlook outlook) =>
             (new(ReasonCodes.WritesBlocked, $"writes are blocked: {cause}"), outlook);
@@ -98,13 +98,20 @@ internal sealed class CopyFindings(InstanceEntry role, CopySet set, WaitOutlooks
         var candidates = recorded.Count > 0 && !set.IsCurrent ? recorded : [.. set.Copies.Where(static copy => copy.IsReachable)];
         if (candidates.Find(IsRecovering) is { } recovering)
             return Finding.Blocked(reason, WaitFor(WaitStep.Replay, recovering.Node, remedies));
-        if (FindBestCopy(candidates) is { } best) return Finding.Blocked(reason, new Outlook.Needs([.. remedies, best]));
+        if (FindBestCopy(candidates) is { Node: { } node } best)
+            return Finding.Blocked(reason, AwaitPeer(node) ?? new Outlook.Needs([.. remedies, best]));
         if (candidates.Where(static copy => copy.Report is null)
             .MaxBy(copy => obstacles.FindCopy(Name, copy.Node)?.Wish.Target) is { } copy)
             return AwaitCopy(reason, copy, remedies);
         remedies.AddRange(candidates.Select(each => new Remedy(RemedyKind.RepairCopy, each.Node, Name)));
         return Finding.Blocked(reason, remedies.Count > 0 ? new Outlook.Needs(remedies) : obstacles.Find(role, static _ => true));
     }
+
+    /// <summary>A node of a pair stores no record without its peer until that is known to be off. Returns null if it can.</summary>
+    private Outlook? AwaitPeer(NodeId node) =>
+        !set.CanStoreRecord && set.Record?.Voters.FirstOrDefault(static voters => voters.IsPair) is { } pair
+            ? waits.ForNode(role.Activity, pair.Votes.Select(static voter => voter.Node).FirstOrDefault(voter => voter != node))
+            : null;
 
     private Finding AwaitCopy(CodedSentence reason, DataCopy copy, IEnumerable<Remedy> remedies) =>
         Finding.Blocked(reason, WaitFor(WaitStep.Replay, copy.Node, remedies)) with

@@ -6,7 +6,10 @@ namespace Membership.Failover.Local;
 /// <summary>Predicts when the timers of the members end, from those of this node.</summary>
 internal sealed class LocalTimers(LocalContext context, RideThrough rideThrough, FencingCoordinator fencing) : ILocalTimers
 {
-    public Instant? FindGraceEnd(NodeId node) => rideThrough.GraceEnds.TryGetValue(node, out var end) ? end : null;
+    /// <remarks>Only the timer of the first member counts, which may have joined long after the node was lost.</remarks>
+    public Instant? FindGraceEnd(NodeId node, Instant since) => rideThrough.FindGrace(node) is var (end, length)
+        ? context.IsFirstMember ? end : since + length
+        : null;
 
     public Instant GetPowerQueryEnd(NodeId node, Instant since) => since + fencing.GetQueryTime(node);
 

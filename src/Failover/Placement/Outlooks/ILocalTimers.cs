@@ -5,8 +5,8 @@ namespace Membership.Failover.Outlooks;
 /// <summary>The timers of this node on which a deadline depends. The replicated table has no clock.</summary>
 internal interface ILocalTimers
 {
-    /// <summary>Returns when the grace of an absent node ends, or null if none is running.</summary>
-    Instant? FindGraceEnd(NodeId node);
+    /// <summary>Returns when the grace of an absent node has ended, if it was running at the given time. Null if it is not.</summary>
+    Instant? FindGraceEnd(NodeId node, Instant since);
 
     /// <summary>Returns when a member has the answer of a node's fence devices, if the need arose at the given time.</summary>
     Instant GetPowerQueryEnd(NodeId node, Instant since);

@@ -127,7 +127,7 @@ internal sealed class WaitOutlooks(
 
     private Outlook.Until ForGrace(NodeId node) => clock.Until(
         new Wait(WaitStep.Grace, node), nodes.ViewBeganAt,
-        since => clock.Timers?.FindGraceEnd(node) is { } end && end > since + LeaseWait ? end : since + LeaseWait,
+        since => clock.Timers?.FindGraceEnd(node, since) is { } end && end > since + LeaseWait ? end : since + LeaseWait,
         [new Remedy(RemedyKind.ConfirmDown, node)]);
 
     private Outlook.Until ForFencing(NodeId node, FencingOutlook outlook, Remedy confirm)

@@ -90,6 +90,7 @@ internal sealed class AdvisedOperator(SimulationRun run, ObservedHosts observed)
                 break;
             case RemedyKind.Fence:
                 observed[GetHost(node)].FencingsAtClusterStop = null;
+                run.World.RecordFencingRequest(node);
                 console.SubmitOperatorCommand(new Operation.PowerCommand(node, IsOn: false));
                 break;
             case RemedyKind.SkipProbe:

@@ -40,6 +40,7 @@ internal sealed class ObservedHosts(SimulationRun run, ReplicatedDatabase? datab
     {
         run.World.DaemonStarting = host =>
         {
+            Outlooks.OnFault();
             var history = this[host];
             history.HasJustResumed |= !host.Keeper.HasLease || host.LastDepartureAt > history.DaemonStartedAt;
             (history.HasDaemonMetAll, history.DaemonStartedAt, _apartAt) = (false, Now, Now);

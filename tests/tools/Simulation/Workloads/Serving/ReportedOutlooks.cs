@@ -15,15 +15,25 @@ internal sealed class ReportedOutlooks(SimulationRun run)
     /// <summary>A new fault stops the ring until it is detected, and no deadline can foresee that.</summary>
     private const long DetectionTime = 8 * Second;
 
+    /// <summary>The cluster learns of a change to the power of an absent host only at its next query.</summary>
+    private const long QueryIntervalMax = 65 * Second;
+
     /// <summary>By host and resource: since when the host has asked for an operator.</summary>
     private readonly Dictionary<(SimulatedHost Host, string? Name), (long Since, Outlook Outlook)> _requests = [];
 
     private long _lastFaultAt;
+    private long _powerKnownAt;
 
     public void OnFault()
     {
         _lastFaultAt = run.World.Now;
         _requests.Clear();
+    }
+
+    public void OnPowerChanging(SimulatedHost host)
+    {
+        if (!host.IsRunning || run.Hosts.Any(other => other.Node?.Quorum.View?.Members.All(member => member.Node != host.Id) == true))
+            _powerKnownAt = run.World.Now + QueryIntervalMax;
     }
 
     /// <summary>Returns the outlook of a resource on a host, which is that of quorum if the host has none.</summary>
@@ -40,6 +50,7 @@ internal sealed class ReportedOutlooks(SimulationRun run)
                 if (outlook is Outlook.Until until && until.Deadline < host.LocalTime)
                     throw new InvariantViolationException(
                         "I116", $"on node {host.Id}, {name ?? "quorum"} has missed the deadline of {until.Wait}");
+                if (run.World.Now < _powerKnownAt) continue;
                 if (outlook is Outlook.Needs) _requests.TryAdd((host, name), (run.World.Now, outlook));
                 else if (_requests.Remove((host, name), out var request) && run.World.Now - request.Since > DetectionTime)
                     throw new InvariantViolationException(
