@@ -76,7 +76,6 @@ internal sealed class LastingSteps(SimulationRun run, ObservedHosts observed)
 
     private void Apply(string kind, SimulatedHost host, Step step)
     {
-        if (kind is "power-loss" or "hang" or "shutdown" or "reboot") observed.Outlooks.OnPowerChanging(host);
         switch (kind)
         {
             case "stop": Stop(host); break;

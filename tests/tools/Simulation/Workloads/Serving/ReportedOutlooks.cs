@@ -1,3 +1,4 @@
+using Membership.KeeperContract;
 using Membership.Links;
 using Membership.Quorum;
 using Membership.Simulation.Runs;
@@ -21,6 +22,7 @@ internal sealed class ReportedOutlooks(SimulationRun run)
     /// <summary>By host and resource: since when the host has asked for an operator.</summary>
     private readonly Dictionary<(SimulatedHost Host, string? Name), (long Since, Outlook Outlook)> _requests = [];
 
+    private readonly Dictionary<SimulatedHost, PowerStatus> _power = [];
     private long _lastFaultAt;
     private long _powerKnownAt;
 
@@ -30,18 +32,13 @@ internal sealed class ReportedOutlooks(SimulationRun run)
         _requests.Clear();
     }
 
-    public void OnPowerChanging(SimulatedHost host)
-    {
-        if (!host.IsRunning || run.Hosts.Any(other => other.Node?.Quorum.View?.Members.All(member => member.Node != host.Id) == true))
-            _powerKnownAt = run.World.Now + QueryIntervalMax;
-    }
-
     /// <summary>Returns the outlook of a resource on a host, which is that of quorum if the host has none.</summary>
     public Outlook? Find(SimulatedHost host, string name) =>
         List(host).FirstOrDefault(each => each.Name is null || each.Name == name).Outlook;
 
     public void Check()
     {
+        foreach (var host in run.Hosts) ObservePower(host);
         if (run.World.Now - _lastFaultAt < DetectionTime) return;
         foreach (var host in run.Hosts.Where(static host => !host.IsLeaving))
         {
@@ -57,6 +54,14 @@ internal sealed class ReportedOutlooks(SimulationRun run)
                         "I116", $"node {host.Id} has advised {request.Outlook.Remedies[^1].Kind} for {name ?? "quorum"}, but then gone on without it");
             }
         }
+    }
+
+    private void ObservePower(SimulatedHost host)
+    {
+        if (_power.GetValueOrDefault(host, PowerStatus.On) == host.PowerStatus) return;
+        _power[host] = host.PowerStatus;
+        if (run.Hosts.Any(other => other.Node?.Quorum.View?.Members.All(member => member.Node != host.Id) == true))
+            _powerKnownAt = run.World.Now + QueryIntervalMax;
     }
 
     private IEnumerable<(string? Name, Outlook Outlook)> List(SimulatedHost host)
