@@ -107,6 +107,9 @@ public static class ProtocolFeatures
     /// <summary>An operator can promote a copy by stating that the absent nodes have stayed down.</summary>
     public const uint StayedDown = ProtocolVersions.V7;
 
+    /// <summary>Without quorum, an operator can set the expected votes to those of the members, and so do without the witness.</summary>
+    public const uint OverrideWithoutWitness = ProtocolVersions.V7;
+
     /// <summary>A daemon counts the votes before it releases anything. If the quorum ends, stops are ordered across nodes.</summary>
     public const uint StopOrderAcrossNodes = ProtocolVersions.V7;
 

@@ -449,6 +449,9 @@ public sealed partial class QuorumNode
             if (IsPresent(voter.Node)) present += Record.Voting.GetAssignedVotes(voter);
         }
 
+        if (!_isPrimary && witness > 0 && present > 0 && expected == present && _grantHolders.Count == 0
+            && ActiveProtocolVersion >= ProtocolFeatures.OverrideWithoutWitness)
+            return (OutvoteWitness(present, witness), null);
         if (expected < present + witness || expected <= witness)
         {
             var including = witness > 0 ? $", including the witness's {witness}" : "";
@@ -464,6 +467,22 @@ public sealed partial class QuorumNode
         if (expected - witness < QuorumRule.GetExpectedVotes(ActiveOptions, Record.Voting, Record.HighestExpected))
             next = WithoutNodes(next, AbsentVoters());
         return DescribeQuorumLoss(next) is { } reason ? (null, reason) : (next, null);
+    }
+
+    /// <summary>
+    /// Returns a configuration in which the members are a majority alone. The witness can only be removed with quorum, so until then the
+    /// first member has as many more votes as the witness has.
+    /// </summary>
+    private VotingConfiguration OutvoteWitness(ulong present, ulong witness)
+    {
+        var first = ActiveOptions.Voters.First(voter => IsPresent(voter.Node) && Record.Voting.GetAssignedVotes(voter) > 0);
+        var raised = new Voter(first.Node, Record.Voting.GetAssignedVotes(first) + witness);
+        return Record.Voting with
+        {
+            Expected = present + witness,
+            Votes = [.. Record.Voting.Votes.Where(changed => changed.Node != first.Node).Append(raised).OrderBy(changed => changed.Node)],
+            Excluded = [.. Record.Voting.Excluded.Where(node => !IsPresent(node)).Union(AbsentVoters()).Order()],
+        };
     }
 
     private NodeText? DescribeQuorumLoss(VotingConfiguration next)

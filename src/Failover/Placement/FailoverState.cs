@@ -225,6 +225,9 @@ public sealed record FailoverState(
     /// <summary>The absent nodes that stopped cleanly and are not fenced automatically, in ascending order.</summary>
     public IReadOnlyList<NodeId> LeftCleanly { get; init; } = [];
 
+    /// <summary>The absent nodes without which an operator has forced quorum. With their old state they could form another.</summary>
+    public IReadOnlyList<NodeId> Overridden { get; init; } = [];
+
     /// <summary>Returns true for a resource that should stop on its node, but stays because one on hold stands on it.</summary>
     public bool IsStopRefusedForHold(ResourceStatus resource) =>
         resource is { PinnedBy: not null, Owner: { } node } && (resource.NeedsOperator || Standby.Contains(node));

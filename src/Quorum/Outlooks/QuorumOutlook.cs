@@ -56,10 +56,13 @@ public static class QuorumOutlook
             ? (state.DecidedAt > viewEndedAt ? state.DecidedAt : viewEndedAt) + DecisionTime
             : default(Instant) + FirstViewTime);
 
-    /// <summary>Returns the lowest expected votes that an operator may set, if the members would have quorum with those.</summary>
+    /// <summary>Returns the expected votes with which the members would have quorum, or null if there are none.</summary>
     private static ulong? FindExpectedVotes(QuorumState state, bool hasWitness)
     {
         var present = state.Members.Where(static member => member.IsPresent).Aggregate(0UL, static (sum, member) => sum + member.Votes);
-        return !state.IsTwoNode && present > (hasWitness ? 0 : state.WitnessVotes) ? present + state.WitnessVotes : null;
+        if (state.IsTwoNode || present == 0) return null;
+        return hasWitness || present > state.WitnessVotes ? present + state.WitnessVotes
+            : state.ProtocolVersion >= ProtocolFeatures.OverrideWithoutWitness ? present
+            : null;
     }
 }

@@ -42,6 +42,9 @@ internal sealed class StatusBuilder(InstanceCatalog catalog, FencingPolicy fenci
             Confirmed = [.. Nodes.ConfirmedDown.Select(GetAbsence), .. FindDepartures()],
             PermanentlyDown = [.. Nodes.PermanentlyDown],
             Awaited = [.. FindAwaitedNodes().Select(GetAbsence)],
+            Overridden = quorum?.Conditions.HasFlag(QuorumConditions.ExpectedVotesChanged) == true
+                ? [.. from member in quorum.Members where member is { IsPresent: false, Votes: 0 } select member.Node]
+                : [],
             LeftCleanly =
                 [.. from pair in fencing.Records.Nodes where pair.Value.HasLeftCleanly && !Nodes.IsMember(pair.Key) select pair.Key],
         };

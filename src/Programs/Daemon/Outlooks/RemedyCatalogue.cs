@@ -20,6 +20,9 @@ internal sealed class RemedyCatalogue(
 
     private const string SplitBrain = "otherwise it causes split brain";
 
+    /// <inheritdoc cref="FailoverState.Overridden"/>
+    public IReadOnlyList<NodeId> Overridden { get; init; } = [];
+
     private Dictionary<string, ResourceStatus> Resources => field ??= resources.ToDictionary(static each => each.Spec.Name);
 
     private ColocationGroups Groups => field ??= new ColocationGroups(resources);
@@ -33,7 +36,8 @@ internal sealed class RemedyCatalogue(
         var described = remedy.Kind switch
         {
             RemedyKind.BringOnline => Do($"End the standby of {node}", $"mbr node online {node}"),
-            RemedyKind.RestartKeeper => Do($"Start or restart the keeper on {node}", RestartKeeperCommand, node),
+            RemedyKind.RestartKeeper =>
+                Do($"Start or restart the keeper on {node}, and unmask its unit first if it is masked", RestartKeeperCommand, node),
             RemedyKind.StartResource => Do($"Start {name}", $"mbr resource start {name}"),
             RemedyKind.EnableServer => Do($"Enable a server of {name}", $"mbr balancer enable {name} {remedy.Argument}"),
             RemedyKind.StopUnmanaged => Do(
@@ -61,6 +65,8 @@ internal sealed class RemedyCatalogue(
             RemedyKind.RepairDisk =>
                 Do($"Repair the disk of the state directory on {(node.Length > 0 ? node : "this node")}", "dmesg --level err,warn", node),
             RemedyKind.StartWitness => Do("Start membership-witness on its host, or repair the network path to it"),
+            RemedyKind.BringBack when remedy.Absent.Any(Overridden.Contains) => With(
+                Do($"Reinstall {absent}", $"mbr cluster invite --node {node}"), "the old state directory has been deleted", SplitBrain),
             RemedyKind.BringBack => Do(
                 $"Bring {absent} back: repair the host or its network if necessary, and start the daemon", "systemctl start membershipd",
                 node),
@@ -98,7 +104,7 @@ internal sealed class RemedyCatalogue(
                 Do($"Lower min_in_sync of {name} in the configuration"), "", "writes are acknowledged with fewer copies"),
             RemedyKind.OverrideQuorum => With(
                 Do($"Continue without the votes of {absent}", $"mbr quorum set-expected {remedy.Argument}"), $"{areOff} for good",
-                "delete their state directories before they start again, or it causes split brain"),
+                "then remove them with `mbr node remove`, and never start them with their old state directories, which causes split brain"),
             RemedyKind.LoseWrites => With(
                 Do($"Promote the copy on {node}", $"mbr resource promote {name} {node} --lose-writes"), "",
                 "acknowledged writes that only other copies have are lost"),
@@ -122,8 +128,9 @@ internal sealed class RemedyCatalogue(
             Cost = cost,
         };
 
-    private static NotReadyCause? FindCause(ResourceStatus? resource, Remedy remedy) => resource?.Owner == remedy.Node
-        ? resource is { LacksCarrier: true } ? NotReadyCause.NoCarrier : NotReadyCause.StateUnwritable
+    private static NotReadyCause? FindCause(ResourceStatus? resource, Remedy remedy) =>
+        resource is { LacksCarrier: true } && resource.Owner == remedy.Node ? NotReadyCause.NoCarrier
+        : resource is { IsKeeperStateUnwritable: true } && resource.Owner == remedy.Node ? NotReadyCause.StateUnwritable
         : resource?.NotReady.Where(each => each.Node == remedy.Node).Select(static each => (NotReadyCause?)each.Cause).FirstOrDefault();
 
     private static string DescribePreparation(ResourceStatus? resource, Remedy remedy) => FindCause(resource, remedy) switch

@@ -50,6 +50,7 @@ internal static class CopyProblems
         var (name, node, sync) = (set.Spec.Name, facts.NameOf(copy.Node), set.GetSyncState(copy));
         var detail = facts.Formatter.Format(report.Detail).TrimEnd('.');
         var (subject, cause, rebuild) = ($"{name}@{node}", detail.Length > 0 ? $": {detail}" : "", $"mbr resource rebuild {name} {node}");
+        if (set.OpenPrimary is null) rebuild = "";   // it would be refused, and this may be the only copy that is left
         if (report.State == CopyState.Failed)
             return new Problem(
                 ProblemKind.CopyFailed, subject, $"The copy of {name} on {node} has failed{cause}.",
@@ -59,7 +60,9 @@ internal static class CopyProblems
             return new Problem(
                 ProblemKind.CopyDiverged, subject,
                 $"The copy of {name} on {node} has diverged from the primary (split brain), and does not replicate{cause}.",
-                $"Save what you need from the data on {node}, then replace it by the primary's.")
+                rebuild.Length > 0
+                    ? $"Save what you need from the data on {node}, then replace it by the primary's."
+                    : $"Keep the data on {node}, because there is no primary. See the advice for {name}.")
             { SuggestedCommand = rebuild };
         if (report.Conditions.HasFlag(CopyConditions.NeedsAttention))
             return new Problem(

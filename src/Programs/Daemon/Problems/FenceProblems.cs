@@ -86,7 +86,7 @@ internal static class FenceProblems
             return new Problem(
                 ProblemKind.FencingInProgress, name, $"{facts.NameOf(executor)} is fencing {name}.",
                 "No action is needed: blocked resources start on other nodes as soon as it is powered off.");
-        if (facts.Resources?.GetSecondsUntilFencing(machine.Node) is { } seconds)
+        if (!machine.NeedsOperator && facts.Resources?.GetSecondsUntilFencing(machine.Node) is { } seconds)
             return new Problem(
                 ProblemKind.FencingInProgress, name, $"{name} will be fenced in {seconds}s unless it returns.",
                 $"No action is needed. If you know that {name} is powered off, a confirmation ends the wait.")
@@ -103,8 +103,11 @@ internal static class FenceProblems
         }
 
         if (!state.ConfirmedDown.Contains(machine.Node) || state.PermanentlyDown.Contains(machine.Node) || machine.IsBooting) return null;
+
+        // Any other node was powered on again after its last fencing, and an operator has confirmed that it is down since.
+        var staysOff = facts.Configuration.FindNode(machine.Node) is not { FencingLevels.Count: > 0, StaysOffAfterFencing: false };
         var initiator = machine.IsWantedOff ? "an operator"
-            : machine is { RecentAttempts.Count: > 0, IsPowerOnPending: false } ? "the cluster"
+            : machine is { RecentAttempts.Count: > 0, IsPowerOnPending: false, OutcomeCode: "off" } && staysOff ? "the cluster"
             : null;
         return initiator is null
             ? null

@@ -1,3 +1,4 @@
+using Membership.Daemon.Resources;
 using Membership.Failover;
 using Membership.Quorum;
 using Membership.Requests;
@@ -33,9 +34,11 @@ internal static class OutageProblems
         var (outlooks, groups) = (known.CreateOutlookMapper(facts.NameOf), new ColocationGroups(state.Resources));
         var byName = state.Resources.ToDictionary(static resource => resource.Spec.Name);
         Dictionary<object, string> firstByCause = [];
-        foreach (var resource in state.Resources.Where(static resource => resource.IsOut))
+        foreach (var current in state.Resources.Where(static resource => resource.IsOut))
         {
-            var root = resource.RootCause is { } name ? byName[name] : resource;
+            var (resource, root) = (current, current.RootCause is { } name ? byName[name] : current);
+            if (FindFailureBehindRetry(known, root) is { } failed)
+                (resource, root) = (current.RootCause is null ? failed : current with { Outlook = failed.Outlook }, failed);
             var cause = GetCause(root, groups);
             firstByCause.TryAdd(cause, root.Spec.Name);
             var problem = Describe(facts, resource).WithOutlook(outlooks.ToProto(resource.Outlook));
@@ -47,12 +50,25 @@ internal static class OutageProblems
         }
     }
 
-    /// <summary>Resources that wait for one node, or that are on hold in one group, have one outage.</summary>
+    /// <summary>A retry on a node where every start has failed is no reason for hope, so the outage stays the same meanwhile.</summary>
+    private static ResourceStatus? FindFailureBehindRetry(ResourceSnapshot known, ResourceStatus resource) =>
+        resource is { Outlook: Outlook.Until, IsStopped: false, IsHeld: false, IsRemoved: false }
+        && (resource.Owner ?? resource.Wanted) is { } node
+        && known.FailureStreaks.GetValueOrDefault(resource.Spec.Name) is { IsExhausted: true } streak && streak.Failures.ContainsKey(node)
+            ? resource with
+            {
+                State = ResourceState.Failed,
+                Failures = [.. streak.Failures],
+                Outlook = new Outlook.Needs(new Remedy(RemedyKind.RepairResource, node, resource.Spec.Name)),
+            }
+            : null;
+
+    /// <summary>Resources have one outage if they wait for the same step or remedies, or are on hold in one group.</summary>
     private static object GetCause(ResourceStatus resource, ColocationGroups groups) =>
         resource.IsHeld ? ("held", groups.FindHead(resource).Spec.Name)
         : resource.Outlook is Outlook.Until { Wait: { Resource.Length: 0 } wait } ? wait
-        : resource is { LostWith: { } node, Wanted: not null } ? node
-        : resource.Code == ReasonCodes.KeeperSilent ? ("keeper", resource.Owner)
+        : resource.Outlook is Outlook.Needs needs ? string.Join(
+            ' ', needs.Remedies.Select(static each => (each.Kind, each.Node, each.Resource)))
         : resource.Spec.Name;
 
     private static Problem Describe(ProblemFacts facts, ResourceStatus resource)

@@ -115,6 +115,7 @@ internal sealed class ProblemRegistry(NodeId self, TimeProvider time, MemberRepo
             Volatile.Write(ref _problems, [.. all.Values.Select(static candidate => candidate.Problem)
                 .OrderBy(static problem => problem.HiddenMs > 0)
                 .ThenByDescending(static problem => problem.Level)
+                .ThenByDescending(static problem => problem.Outlook is { Kind: OutlookKind.Until or OutlookKind.Needs })
                 .ThenByDescending(static problem => problem.SinceMs)
                 .ThenBy(static problem => problem.Id, StringComparer.Ordinal)]);
             return _problems;

@@ -20,6 +20,9 @@ internal sealed record FailureStreak
     /// <summary>The resource has run between two failures. Otherwise only its starts have failed, and a successful one ends that.</summary>
     public bool HasCrashed => LongestRun > TimeSpan.Zero;
 
+    /// <summary>The resource has failed on every eligible node, and has not run since.</summary>
+    public bool IsExhausted { get; private init; }
+
     /// <summary>The failures that the table had in the latest state.</summary>
     private IReadOnlyList<KeyValuePair<NodeId, ResourceFailure>> Recorded { get; init; } = [];
 
@@ -83,6 +86,7 @@ internal sealed record FailureStreak
         {
             Failures = failures,
             Recorded = resource.Failures,
+            IsExhausted = resource.State == ResourceState.Failed || (IsExhausted && resource.State != ResourceState.Running),
             Uptime = GetUptime(now),
             SeenRunningAt = resource.State == ResourceState.Running ? now : null,
         };

@@ -125,7 +125,8 @@ public sealed class FenceProblemsTests
     [InlineData(false, "n2 was fenced by the cluster and stays powered off.")]
     public void Node_that_stays_powered_off_is_reported_with_the_power_on_command(bool byOperator, string text)
     {
-        var machine = Machine(2, Capability(1)) with { IsWantedOff = byOperator, RecentAttempts = [new LogPosition(1, 1)] };
+        var machine =
+            Machine(2, Capability(1)) with { IsWantedOff = byOperator, OutcomeCode = "off", RecentAttempts = [new LogPosition(1, 1)] };
         var table = ProblemFactsBuilder.CreateFailoverState() with { Fencing = [machine], ConfirmedDown = [Second] };
 
         var problem = Assert.Single(Detect(table, isMissing: true));
@@ -134,6 +135,7 @@ public sealed class FenceProblemsTests
             ("machine-off:n2", ProblemLevel.Note, text, "mbr fence on n2"),
             (problem.Id, problem.Level, problem.Text, problem.SuggestedCommand));
         Assert.Empty(Detect(table with { Fencing = [machine with { IsBooting = true }] }, isMissing: true));   // the node is booting
+        Assert.Empty(Detect(table with { Fencing = [machine with { IsWantedOff = false, OutcomeCode = "failed" }] }, isMissing: true));
     }
 
     [Fact]

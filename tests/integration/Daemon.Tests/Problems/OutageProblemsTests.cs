@@ -1,4 +1,5 @@
 using Membership.Daemon.Problems;
+using Membership.Daemon.Resources;
 using Membership.Failover;
 using Membership.Failover.Tests;
 using Microsoft.Extensions.Time.Testing;
@@ -25,6 +26,47 @@ public sealed class OutageProblemsTests
         Assert.EndsWith("This also affects db and ip.", shown.Text, StringComparison.Ordinal);
         Assert.Equal(["bring-back", "confirm-down"], shown.Outlook.Remedies.Select(static remedy => remedy.Code));
         Assert.Equal("mbr node confirm-down n1", shown.Command);
+    }
+
+    [Fact]
+    public void Groups_that_need_the_same_remedy_are_shown_once()
+    {
+        var lab = FailoverTestCluster.CreateFormed(3, $"{Group}; web");
+        for (var node = 1; node <= 3; node++) lab.SetStandby(node);
+        lab.RunForSeconds(5);
+
+        Assert.Equal(4, Assert.Single(List(lab), static problem => problem.ShownWith.Length == 0).MergedIds.Count);
+    }
+
+    [Fact]
+    public void Retry_of_a_resource_that_has_failed_everywhere_does_not_end_its_outage()
+    {
+        var (lab, history) = (FailoverTestCluster.CreateFormed(3, "db only=1 restarts=0"), new ResourceHistory());
+        lab[1].ResourcesThatHangOnStart.Add("db");
+        lab[1].FailResource("db");
+        lab.Settle();
+        history.Add(lab[2].Failover.State, 0, lab.Now);
+
+        lab.RunForSeconds(5);
+        history.Add(lab[2].Failover.State, 0, lab.Now);
+
+        Assert.Equal(ResourceState.Starting, lab.StatusOf("db").State);
+        var problem = Assert.Single(OutageProblems.Detect(new ProblemFactsBuilder(3).Facts with { Resources = history.Current }));
+        Assert.Equal(("resource-down:db", ProblemLevel.Critical), (problem.Id, problem.Level));
+        Assert.Equal("mbr resource clear db", problem.SuggestedCommand);
+    }
+
+    [Fact]
+    public void Node_without_which_quorum_was_forced_is_to_be_reinstalled()
+    {
+        var lab = FailoverTestCluster.CreateFormed(3, "db only=1");
+        lab.FormViews([2, 3]);
+        lab.RunForSeconds(10);
+        var state = lab[2].Failover.State with { Overridden = [lab[1].Id] };
+
+        var remedy = Assert.Single(OutageProblems.Detect(new ProblemFactsBuilder(3) { Resources = state }.Facts)).Outlook!.Remedies[0];
+
+        Assert.Equal(("mbr cluster invite --node n1", "the old state directory has been deleted"), (remedy.Command, remedy.Precondition));
     }
 
     [Fact]

@@ -25,12 +25,9 @@ internal sealed class AdvisedOperator(SimulationRun run, ObservedHosts observed)
     /// <summary>Returns the kinds of the remedies that it has applied.</summary>
     public IEnumerable<RemedyKind> Play()
     {
-        var oracle = new ServingOracle(run, observed);
         while (AwaitAdvice() is var (console, name, needs))
         {
-            var verdict = oracle.Judge(name);
             var remedy = needs.Remedies.FirstOrDefault(each => CanApply(console, each));
-            if (remedy is null && verdict == Verdict.NoMajority) break;
             var advice = string.Join(", ", needs.Remedies.Select(static each => $"{each.Kind} {each.Node}"));
             if (remedy is null || _applied.Exists(each => (each.Kind, each.Node) == (remedy.Kind, remedy.Node)))
                 throw new InvariantViolationException(
