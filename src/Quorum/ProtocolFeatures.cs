@@ -104,6 +104,9 @@ public static class ProtocolFeatures
     /// <summary>The report of a resource's trouble states whether it waits for a package upgrade.</summary>
     public const uint PackageUpgrades = ProtocolVersions.V7;
 
+    /// <summary>The owner of a resource tells the members how long its keeper will wait for a start or a stop.</summary>
+    public const uint TimeLeft = ProtocolVersions.V7;
+
     /// <summary>An operator can promote a copy by stating that the absent nodes have stayed down.</summary>
     public const uint StayedDown = ProtocolVersions.V7;
 

@@ -176,6 +176,7 @@ internal sealed class HeldResources
     private void Connect(KeeperCommand.Hello hello, ChannelWriter<KeeperEvent> connection, IReadOnlyList<RunStatus> inventory)
     {
         _daemon.Replace(connection);
+        _daemon.SupportsTimeLeft = hello.SupportsTimeLeft;
         _services.Node.SetNodeName(hello.Node);
         _scans.Reset();
         _services.Log.WriteLine(

@@ -60,7 +60,7 @@ public abstract record KeeperCommand
     /// <param name="Node">The node's name, used in the keeper's log.</param>
     /// <param name="Boot">The daemon's incarnation ID (one run of the daemon), used in the keeper's log.</param>
     /// <param name="Version">The daemon's version, used in the keeper's log.</param>
-    /// <remarks>Every supported daemon sets all capability flags. A keeper of release 0.1.0 still reads each of them.</remarks>
+    /// <remarks>Every supported daemon sets the flags up to <c>SupportsClaims</c>. A keeper of release 0.1.0 still reads them.</remarks>
     public sealed record Hello(
         string Node,
         string Boot,
@@ -74,9 +74,16 @@ public abstract record KeeperCommand
         [JsonIgnore]
         public bool IsSupported => SupportsSuspension && SupportsClaims;
 
+        /// <summary>The daemon knows <see cref="KeeperEvent.TimeLeft"/>. Releases up to 0.2.0 would log it as an error.</summary>
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+        public bool SupportsTimeLeft { get; init; }
+
         /// <summary>Creates the hello of this release.</summary>
         public static Hello Create(string node, string boot, string version) =>
-            new(node, boot, version, SupportsMaintenance: true, SupportsAttributes: true, SupportsSuspension: true, SupportsClaims: true);
+            new(node, boot, version, SupportsMaintenance: true, SupportsAttributes: true, SupportsSuspension: true, SupportsClaims: true)
+            {
+                SupportsTimeLeft = true,
+            };
     }
 
     /// <summary>Starts a resource, after stopping any earlier run of the same resource.</summary>

@@ -20,6 +20,7 @@ namespace Membership.KeeperContract;
 [JsonDerivedType(typeof(UnmanagedStopEnded), "unmanaged-stop-ended")]
 [JsonDerivedType(typeof(Pong), "pong")]
 [JsonDerivedType(typeof(Troubled), "troubled")]
+[JsonDerivedType(typeof(TimeLeft), "time-left")]
 [JsonDerivedType(typeof(PrerequisitesRestored), "possible")]
 [JsonDerivedType(typeof(ProbeResult), "probed")]
 [JsonDerivedType(typeof(AlertResult), "alerted")]
@@ -206,6 +207,13 @@ public abstract record KeeperEvent
         [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
         public bool AwaitsPackageUpgrade { get; init; }
     }
+
+    /// <summary>
+    /// Reports how long the keeper will still wait for a start or a stop whose limit exceeds the configured one. A restart outside the
+    /// cluster counts as a start. Sent only after <see cref="KeeperCommand.Hello.SupportsTimeLeft"/>.
+    /// </summary>
+    public sealed record TimeLeft(string Name, [property: JsonPropertyName("hold")] ulong StartNumber, bool IsStop, uint LeftMs)
+        : KeeperEvent;
 
     /// <summary>
     /// Reports that the missing prerequisite (a link, interface or disk) that made a resource fail is available again.

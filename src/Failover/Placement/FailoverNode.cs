@@ -30,6 +30,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
     private readonly StateDiskHealth _disk;
     private readonly CommandAcknowledgements _commands;
     private readonly RideThrough _rideThrough;
+    private readonly KeeperDeadlines _deadlines;
     private readonly WaitClock _waitClock;
     private readonly Reminders _reminders = new();
     private readonly RetrySchedule _retries = new();
@@ -64,7 +65,8 @@ public sealed class FailoverNode : IInlineReplicatedTable
         _disk = new StateDiskHealth(_context);
         _commands = new CommandAcknowledgements(_context);
         _rideThrough = new RideThrough(_context, _keeper);
-        _waitClock = new WaitClock(new LocalTimers(_context, _rideThrough, _fencing));
+        _deadlines = new KeeperDeadlines(_context, _keeper);
+        _waitClock = new WaitClock(new LocalTimers(_context, _rideThrough, _fencing, _deadlines));
         _lastOfferedDigest = _digest = ResourceSpecCodec.Digest(resources);
         AddConfiguration(_digest, resources);
     }
@@ -234,6 +236,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
                     AwaitsPackageUpgrade = troubled.AwaitsPackageUpgrade,
                 });
                 break;
+            case KeeperEvent.TimeLeft left: _deadlines.OnKeeperReport(left); break;
             case KeeperEvent.ClaimsResolved(var name, var number, var claims):
                 _keeper.OnClaimsResolved(new(name, number, [.. claims.Select(ResourceClaim.Parse).OfType<ResourceClaim>()]), effects);
                 break;
@@ -266,6 +269,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
         if (!_keeper.OnStarted(name, startNumber, effects)) return;
         _troubles.OnStartedOrEnded(name);
         _prober.OnStartedOrEnded(name);
+        _deadlines.OnStarted(name);
     }
 
     /// <summary>Reports that nothing of a resource is left on this node.</summary>
@@ -423,6 +427,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
         Table.Apply(sender, decoded);
         _fencing.OnApplied(sender, decoded, ownedFenceOperation);
         _copies.OnApplied(sender, decoded);
+        _deadlines.OnApplied(sender, decoded);
         _reconciler.OnApplied(decoded);
         foreach (var part in decoded.ListParts().Where(IsForHistory)) _applied.Add(new AppliedOperation(sender, part));
         if (sender != _context.Self) return;
@@ -450,6 +455,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
         _fencingReporter.OnView(ownReport);
         _fencing.OnView();
         _troubles.ReportAgain();
+        _deadlines.OnView();
         _prober.OnView();
         _shutdown.OnView();
         _vote.OnView();
@@ -547,6 +553,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
         _fencingRequests.Settle(effects);
         _copies.Settle(effects);
         _troubles.Settle(effects);
+        _deadlines.Settle(now, effects);
         _rank.Update(_readiness.Latest);
         _fencing.Settle(now, effects);
         _reminders.Set(now, _context.IsLive ? _shutdown.GetTimers().Concat(_fencing.GetTimers()).Concat(GetTimers(instances)) : []);

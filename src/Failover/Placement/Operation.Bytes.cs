@@ -70,6 +70,12 @@ public abstract partial record Operation
                 writer.WriteByte((byte)troubled.Trouble);
                 writer.WriteString(troubled.Reason);
                 break;
+            case TimeLeft left:
+                WriteHeader(writer, 94, left.Name);
+                writer.WriteUInt64(left.StartNumber);
+                writer.WriteBoolean(left.IsStop);
+                writer.WriteUInt32(left.Milliseconds);
+                break;
             default: return false;
         }
 
@@ -168,6 +174,7 @@ public abstract partial record Operation
             91 => new ResourceGraceEnded(reader.ReadString(), reader.ReadNodeId(), reader.ReadPosition()),
             92 => new VoteLeaving(),
             93 => ReadTroubled(ref reader) with { AwaitsPackageUpgrade = true },
+            94 => new TimeLeft(reader.ReadString(), reader.ReadUInt64(), reader.ReadBoolean(), reader.ReadUInt32()),
             BatchKind => ReadBatch(ref reader),
             var kind when kind >= CopyOperationCodec.FirstKind => CopyOperationCodec.Read(kind, ref reader),
             var kind when kind >= ActivityOperationCodec.FirstKind => ActivityOperationCodec.Read(kind, ref reader),

@@ -119,6 +119,9 @@ public abstract partial record Operation
         public bool AwaitsPackageUpgrade { get; init; }
     }
 
+    /// <summary>How long the sender's keeper will still wait for a start or a stop. Only the deadlines in the status use it.</summary>
+    public sealed record TimeLeft(string Name, ulong StartNumber, bool IsStop, uint Milliseconds) : Operation;
+
     /// <summary>The sender's keeper accepts no more starts, but still stops the resources that it holds.</summary>
     public sealed record KeeperLeaving : Operation;
 

@@ -12,11 +12,14 @@ public interface IRunEffects
     /// <summary>Whether the resource may occupy things that only this host can identify.</summary>
     bool ResolvesClaims { get; }
 
-    /// <summary>Read after each failed check, because an adapter may learn it only from its agent or service manager.</summary>
+    /// <summary>Read again and again, because an adapter may learn it only from its agent or service manager.</summary>
     TimeSpan StartTimeout { get; }
 
     /// <summary>Whether a stop is still within a time limit of the resource's own, which may exceed the stop timeout.</summary>
     bool IsStoppingGracefully { get; }
+
+    /// <summary>What is left of that limit, or null if the resource has none or its stop action has not begun.</summary>
+    TimeSpan? StopTimeLeft { get; }
 
     /// <summary>The reason why the stop has not finished after its timeout, or null if it is unknown.</summary>
     string? OverdueStopReason { get; }

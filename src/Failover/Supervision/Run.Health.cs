@@ -169,6 +169,7 @@ public sealed partial class Run
     private void RetryCheck(HealthCheckResult result)
     {
         _awaitsPackageUpgrade = result.AwaitsPackageUpgrade;
+        if (result.Health is Health.Transitioning) OnTransitioning(result);
         var isAlreadyReported = Record.IsOnHold && _problem is { Kind: Trouble.CheckFailsOnHold };
         if (Now.Since(_series.BeganAt) >= ProblemReportDelay && !isAlreadyReported)
             ReportProblem(result.Health is Health.NoResponse ? Trouble.Unknown : Trouble.Starting, result.Message);

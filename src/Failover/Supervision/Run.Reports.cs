@@ -35,6 +35,7 @@ public sealed partial class Run
     {
         SendClaims();
         SendProblem();
+        SendTimeLeft();
     }
 
     internal void AnswerRepeatedStart()

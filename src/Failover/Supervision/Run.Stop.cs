@@ -115,6 +115,7 @@ public sealed partial class Run
     {
         _cause = cause;
         Enter(RunPhase.Stopping);
+        BeginStep();
         if (Resource.IsFrozen)
         {
             Resource.Kill();   // before the thaw, because another node may run the resource by now

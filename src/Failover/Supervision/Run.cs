@@ -37,7 +37,7 @@ public sealed partial class Run
 
     internal IRunEffects Resource => _resource ?? throw new InvalidOperationException($"{Record.Name} has no resource yet");
 
-    internal long NextDeadline => Math.Min(_timer?.DueAt ?? Moment.Never, IsOverdue ? Moment.Never : GraceEnd);
+    internal long NextDeadline => Math.Min(Math.Min(_timer?.DueAt ?? Moment.Never, NextLimitPoll), IsOverdue ? Moment.Never : GraceEnd);
 
     private Moment Now => _context.Now;
 
@@ -118,6 +118,7 @@ public sealed partial class Run
     internal void OnTick()
     {
         if (Resource.WasThawed) Kill();
+        PollLimit();
         if (_timer is not var (kind, dueAt) || Now.Ns < dueAt) return;
         _timer = null;
         switch (kind)
@@ -180,6 +181,7 @@ public sealed partial class Run
     private void Start()
     {
         Enter(RunPhase.Starting);
+        BeginStep();
         if (_isAdopted) Resource.BeginAdopt();
         else Resource.BeginStart();
 

@@ -72,6 +72,34 @@ public class UnitTimeoutTests
         Assert.False((await daemon.WaitForStoppedAsync(1)).Failed);
     }
 
+    [SystemdTheory]
+    [Trait("Depth", "daemons")]
+    [InlineData(false, "ExecStartPre=/bin/sleep 1000\nTimeoutStartSec=10min", 600)]
+    [InlineData(true, "KillSignal=SIGCONT\nTimeoutStopSec=15min", 900)]
+    public async Task Longer_limit_of_a_unit_is_reported_only_to_a_daemon_that_can_read_it(bool isStop, string lines, int seconds)
+    {
+        using var systemd = await PrivateSystemd.StartAsync("db.service", $"[Service]\nExecStart=/bin/sleep 1000\n{lines}\n");
+        await using var keeper = await KeeperHarness.StartAsync(wrapperCommand: systemd.WrapperCommand);
+        await using var daemon = await keeper.ConnectDaemonAsync();
+        await daemon.StartResourceAsync("db", 1, """{"unit":"db.service"}""", ResourceDefaults.StopTimeoutMs, "systemd");
+        if (isStop)
+        {
+            await daemon.WaitForRunningAsync(1);
+            await daemon.StopResourceAsync("db", 1);
+        }
+
+        var report = await daemon.WaitForEventAsync<KeeperEvent.TimeLeft>();
+        await using var older = new FakeDaemonConnection(await KeeperConnection.ConnectAsync(keeper.Directory, CancellationToken.None));
+        await older.Connection.SendAllAsync(
+            [KeeperCommand.Hello.Create("n1", "old", "0.2.0") with { SupportsTimeLeft = false }, new KeeperCommand.Ping()], default);
+        await older.WaitForEventAsync<KeeperEvent.Pong>();
+        systemd.Systemctl("kill", "--signal=SIGKILL", "db");
+
+        Assert.Equal(isStop, report.IsStop);
+        Assert.InRange(report.LeftMs / 1000.0, seconds - 30, seconds);
+        Assert.Empty(older.Events.OfType<KeeperEvent.TimeLeft>());
+    }
+
     private static UnitTimeouts Parse(string both) =>
         UnitTimeouts.ParseDefaults($"DefaultTimeoutStartUSec={both}\nDefaultTimeoutStopUSec={both}");
 }

@@ -34,6 +34,7 @@ public sealed class SerializationTests
         new Operation.RestartLeaseEnded(new NodeId(3), 7),
         new Operation.Troubled("web", 7, Trouble.Stuck, "its status hangs"),
         new Operation.Troubled("web", 7, Trouble.Starting, "dpkg is running") { AwaitsPackageUpgrade = true },
+        new Operation.TimeLeft("web", 7, IsStop: true, 900_000),
         new Operation.KeeperLeaving(),
         new Operation.FenceCapabilities([new FenceCapability(new NodeId(2), true, false, "no route to it")]),
         new Operation.FenceDecided(new NodeId(2), 7, 20_000, true),

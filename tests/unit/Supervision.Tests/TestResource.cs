@@ -58,6 +58,8 @@ internal sealed class TestResource(TestHost host, Run run, TestService service) 
 
     public bool IsStoppingGracefully { get; set; }
 
+    public TimeSpan? StopTimeLeft { get; set; }
+
     public string? OverdueStopReason => null;
 
     public bool IsFrozen { get; private set; } = service.IsFrozen;

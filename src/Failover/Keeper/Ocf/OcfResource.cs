@@ -36,6 +36,7 @@ internal sealed class OcfResource
     private bool _wasProbed;
     private bool _isDegraded;
     private volatile bool _isStopping;
+    private volatile Func<TimeSpan>? _getStopTimeLeft;
     private string? _failureRequest;   // The command with which the agent has reported a failure since the last check.
 
     /// <exception cref="ResourceException">The settings are invalid.</exception>
@@ -72,6 +73,8 @@ internal sealed class OcfResource
     public bool HasPrerequisites => _agent.MayBeInstalled;
 
     public bool IsStoppingGracefully => _isStopping && !_stopper.HasTimedOut;
+
+    public TimeSpan? StopTimeLeft => _getStopTimeLeft?.Invoke();
 
     /// <summary>The result of the last recurring monitor action, or null.</summary>
     public OcfResult? LastMonitor { get; private set; }
@@ -183,6 +186,7 @@ internal sealed class OcfResource
     public async Task StopAsync(TimeSpan timeout)
     {
         _isStopping = true;
+        CountDownStop(timeout);
         await Task.WhenAny(_starting, Task.Delay(ChooseStopTimeout(timeout), _run.Time));
         await _abortStart.CancelAsync();
         await Task.WhenAny(_starting);
@@ -190,6 +194,7 @@ internal sealed class OcfResource
         if (!_mayBeActive && !_wasProbed) await ProbeBeforeStopAsync();
         if (_mayBeActive)
         {
+            CountDownStop(timeout);
             if (await _stopper.StopAsync(ChooseStopTimeout(timeout), _times.CheckTimeout) is { } doubt) throw DescribeFailedStop(doubt);
             if (_settings.TrustStop) _node.TrustedStops.Add(_run.Record.Name);
         }
@@ -230,6 +235,13 @@ internal sealed class OcfResource
     /// </summary>
     private TimeSpan ChooseStopTimeout(TimeSpan requested) =>
         requested == TimeSpan.Zero || requested == TimeSpan.FromMilliseconds(_run.Record.StopTimeoutMs) ? _times.StopTimeout : requested;
+
+    /// <summary>The wait for the start action and the stop itself each get the whole timeout.</summary>
+    private void CountDownStop(TimeSpan requested)
+    {
+        var (timeout, beganAt) = (ChooseStopTimeout(requested), _run.Time.GetTimestamp());
+        _getStopTimeLeft = () => timeout - _run.Time.GetElapsedTime(beganAt);
+    }
 
     private Exception DescribeFailedStop(string doubt)
     {

@@ -53,6 +53,8 @@ internal sealed class OcfRoleCopy
 
     public bool IsStoppingGracefully => _copy.IsStoppingGracefully;
 
+    public TimeSpan? StopTimeLeft => _copy.StopTimeLeft;
+
     private string ScoreName => $"master-{_name}";
 
     public async Task StartAsync(CancellationToken cancellationToken)

@@ -106,6 +106,9 @@ internal interface IHasOwnStopTimeout
 {
     /// <summary>Whether a stop is still within that timeout. The resource is not reported as stuck meanwhile. Thread-safe.</summary>
     bool IsStoppingGracefully { get; }
+
+    /// <summary>What is left of that timeout, or null before the stop has begun. Thread-safe.</summary>
+    TimeSpan? StopTimeLeft { get; }
 }
 
 /// <summary>A resource whose forced stop may wait for a process that the keeper does not kill, such as <c>ExecStop=</c>.</summary>

@@ -15,6 +15,8 @@ internal sealed partial class RunExecutor
 
     public bool IsStoppingGracefully => _resource.Find<IHasOwnStopTimeout>()?.IsStoppingGracefully == true;
 
+    public TimeSpan? StopTimeLeft => _resource.Find<IHasOwnStopTimeout>()?.StopTimeLeft;
+
     public string? OverdueStopReason => _resource.Find<IExplainsSlowStop>()?.OverdueStopReason;
 
     public void BeginStop(StopCause cause, KeeperCommand.SetHold? release)

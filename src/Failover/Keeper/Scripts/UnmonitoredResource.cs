@@ -23,6 +23,8 @@ internal sealed class UnmonitoredResource(IResource service, bool isStartUnfinis
 
     public bool IsStoppingGracefully => false;   // A script has no stop timeout of its own.
 
+    public TimeSpan? StopTimeLeft => null;
+
     public bool HasPrerequisites => service.HasPrerequisites;
 
     public Task StartAsync(CancellationToken cancellationToken) => service.StartAsync(cancellationToken);

@@ -36,6 +36,7 @@ internal abstract class ServiceResource
     private Task _holdChange;   // Completes when a hold has begun or ended since the last unit lookup.
     private Task<bool>? _unitLookup;
     private volatile Func<bool>? _mustForceStop;   // Set when the stop begins.
+    private volatile Func<TimeSpan>? _getStopTimeLeft;   // Likewise.
 
     /// <param name="environment">Environment variables in addition to those that every program gets.</param>
     protected ServiceResource(
@@ -53,6 +54,8 @@ internal abstract class ServiceResource
     }
 
     public bool IsStoppingGracefully => _mustForceStop?.Invoke() == false;
+
+    public TimeSpan? StopTimeLeft => _getStopTimeLeft?.Invoke();
 
     public string? OverdueStopReason => UnitStopper.UnitWithStopCommand is { } unit
         ? $"the ExecStop= or ExecStopPost= of unit {unit} is still running, and only the unit's TimeoutStopSec= limits it"
@@ -205,6 +208,7 @@ internal abstract class ServiceResource
             }
 
             _mustForceStop = MustForce;
+            _getStopTimeLeft = GetRemaining;
             OnStopRequested();
             await WaitForExitAsync(Starting, GetRemaining());   // Concurrent start and stop commands would interfere with each other.
             if (MustForce())

@@ -1,12 +1,16 @@
 using Membership.Failover.Outlooks;
 using Membership.Links;
+using Membership.Quorum;
 
 namespace Membership.Failover.Local;
 
 /// <summary>Predicts when the timers of the members end, from those of this node.</summary>
-internal sealed class LocalTimers(LocalContext context, RideThrough rideThrough, FencingCoordinator fencing) : ILocalTimers
+internal sealed class LocalTimers(LocalContext context, RideThrough rideThrough, FencingCoordinator fencing, KeeperDeadlines deadlines)
+    : ILocalTimers
 {
     public Instant? FindGraceEnd(NodeId node) => rideThrough.GraceEnds.TryGetValue(node, out var end) ? end : null;
+
+    public Instant? FindKeeperDeadline(Wait wait, ulong startNumber) => deadlines.Find(wait, startNumber);
 
     public Instant GetPowerQueryEnd(NodeId node, Instant since) => since + fencing.GetQueryTime(node);
 

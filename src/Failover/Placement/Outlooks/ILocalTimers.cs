@@ -1,4 +1,5 @@
 using Membership.Links;
+using Membership.Quorum;
 
 namespace Membership.Failover.Outlooks;
 
@@ -7,6 +8,9 @@ internal interface ILocalTimers
 {
     /// <summary>Returns when the grace of an absent node ends, or null if none is running.</summary>
     Instant? FindGraceEnd(NodeId node);
+
+    /// <summary>Returns when the owner's keeper gives up on a start or a stop, or null if it has reported no limit of its own.</summary>
+    Instant? FindKeeperDeadline(Wait wait, ulong startNumber);
 
     /// <summary>Returns when a member has the answer of a node's fence devices, if the need arose at the given time.</summary>
     Instant GetPowerQueryEnd(NodeId node, Instant since);

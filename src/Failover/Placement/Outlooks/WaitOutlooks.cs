@@ -53,10 +53,10 @@ internal sealed class WaitOutlooks(
         [new(RemedyKind.RepairDisk, disks[0]), .. Remedy.BringBack(nodes.AllNodes.Where(node => !nodes.IsMember(node)))]);
 
     public Outlook.Until ForStart(InstanceEntry entry, in Grant grant) =>
-        ForGrant(WaitStep.Start, entry.Name, grant, entry.Spec.StartTimeout);
+        ForGrant(WaitStep.Start, entry.Name, grant, entry.Spec.StartTimeout, TimeSpan.Zero);
 
     public Outlook.Until ForStop(InstanceEntry entry, in Grant grant, params IEnumerable<Remedy> remedies) =>
-        ForGrant(WaitStep.Stop, entry.Name, grant, entry.Spec.StopTimeout + KillTime, remedies);
+        ForGrant(WaitStep.Stop, entry.Name, grant, entry.Spec.StopTimeout, KillTime, remedies);
 
     /// <summary>Returns the outlook of an instance that the safety rule refuses.</summary>
     /// <param name="awaited">The node about which proof is needed, if any.</param>
@@ -116,8 +116,16 @@ internal sealed class WaitOutlooks(
                 new Wait(WaitStep.FencingDelay, node), nodes.ViewBeganAt,
                 since => GetPowerQueryEnd(node, since + ResourceSpec.StopTimeoutDefault), remedies);
 
-    private Outlook.Until ForGrant(WaitStep step, string name, in Grant grant, TimeSpan limit, params IEnumerable<Remedy> remedies) =>
-        clock.Until(new Wait(step, grant.Node, name), new LogPosition(0, grant.Number), since => since + limit, remedies);
+    /// <summary>Returns a wait that ends a margin after the configured limit, or after the later one that the keeper applies.</summary>
+    private Outlook.Until ForGrant(
+        WaitStep step, string name, in Grant grant, TimeSpan limit, TimeSpan margin, params IEnumerable<Remedy> remedies)
+    {
+        var wait = new Wait(step, grant.Node, name);
+        var ofKeeper = clock.Timers?.FindKeeperDeadline(wait, grant.Number);
+        return clock.Until(
+            wait, new LogPosition(0, grant.Number),
+            since => (ofKeeper is { } end && end > since + limit ? end : since + limit) + margin, remedies);
+    }
 
     private Outlook.Until ForDaemonRestart(NodeId node)
     {

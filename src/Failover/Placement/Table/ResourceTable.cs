@@ -158,7 +158,7 @@ internal sealed class ResourceTable(TableState state, Dictionary<ulong, IReadOnl
 
     public void Apply(NodeId sender, Operation operation)
     {
-        if (!Nodes.IsMember(sender)) return;
+        if (!Nodes.IsMember(sender) || operation is Operation.TimeLeft) return;
         foreach (var part in operation.ListParts()) new OperationDispatcher(state).Apply(sender, part);
         if (operation is Operation.ServerReport or Operation.ReplayReported) return;
         if (operation is Operation.ConfigurationRead) ActivateAgreedConfiguration();

@@ -21,6 +21,8 @@ internal sealed class ModelResource(NodeActor host, Run run) : IRunEffects
 
     public bool IsStoppingGracefully => true;
 
+    public TimeSpan? StopTimeLeft => null;
+
     public string? OverdueStopReason => null;
 
     public bool IsFrozen => false;

@@ -40,6 +40,8 @@ internal sealed class VirtualResource(SimulatedCluster world, SimulatedHost host
 
     public bool IsStoppingGracefully => !service.IsHung;
 
+    public TimeSpan? StopTimeLeft => null;
+
     public string? OverdueStopReason => null;
 
     public bool IsFrozen => service.IsFrozen;
