@@ -145,6 +145,7 @@ public sealed class CheckTests : IDisposable
     [InlineData("failures", 7, "; failed earlier: web | ")]
     [InlineData("crashing", 7, "; failed earlier: web | ")]
     [InlineData("probes", 7, "RESOURCES WARNING - 1 of 2 resources running; probes fail: web | ")]
+    [InlineData("checks", 7, "RESOURCES WARNING - 1 of 2 resources running; checks fail: web | ")]
     [InlineData("failures --warn 2", 0, "RESOURCES OK")]
     [InlineData("section", 7, "; different resources section: n1 | ")]
     [InlineData("keeper", 7, "; no keeper: n2 | ")]
@@ -184,6 +185,9 @@ public sealed class CheckTests : IDisposable
             case "crashing" or "probes":
                 var kind = words[0] == "probes" ? "resource-weighted-probes" : "resource-failures";
                 status.Problems.Add(new Problem { Id = $"{kind}:web", About = "web", Level = ProblemLevel.Warning });
+                break;
+            case "checks":
+                status.Problems.Add(new Problem { Id = "resource-checks-fail:web", About = "web", Level = ProblemLevel.Warning });
                 break;
             case "failures": web.Failures.Add(new ResourceFailures { Node = 2, Count = 3 }); break;
             case "section": table.Nodes[0].SectionDiffers = true; break;

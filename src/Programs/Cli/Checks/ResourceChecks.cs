@@ -16,8 +16,8 @@ internal static class ResourceChecks
     /// The daemon's problems. A resource with a critical problem, such as a transition that takes too long, also counts as down.
     /// </param>
     /// <param name="warning">
-    /// The warning threshold. It counts resources that failed, fail their probes, are in transition, are held and not working or cannot
-    /// fail over, and nodes with no keeper or a different resources section.
+    /// The warning threshold. It counts resources that failed, fail their probes or checks, are in transition, are held and not working
+    /// or cannot fail over, and nodes with no keeper or a different resources section.
     /// </param>
     /// <param name="critical">The critical threshold. It counts resources that should be running but are not.</param>
     public static CheckResult Evaluate(ResourceTable table, ProblemList problems, long warning, long critical)
@@ -39,6 +39,7 @@ internal static class ResourceChecks
         var withoutFailover = table.Resources.Where(resource => HasProblem(problems, resource, "resource-no-failover")).ToList();
         var withoutStandby = table.Resources.Where(resource => HasProblem(problems, resource, "resource-not-ready")).ToList();
         var failingProbes = table.Resources.Where(resource => HasProblem(problems, resource, "resource-weighted-probes")).ToList();
+        var failingChecks = table.Resources.Where(resource => HasProblem(problems, resource, "resource-checks-fail")).ToList();
         var failed = table.Resources
             .Where(resource => resource.Failures.Count > 0 || HasProblem(problems, resource, "resource-failures")).ToList();
         var differing = table.Nodes.Where(static node => node.SectionDiffers).ToList();
@@ -46,7 +47,7 @@ internal static class ResourceChecks
         var running = table.Resources.Count(static resource => resource.State is ResourceState.Running);
         var expected = table.Resources.Count(static resource => !ResourceFormatter.IsOnUnavailableNode(resource));
         var warningCount = inTransition.Count + failed.Count + differing.Count + withoutKeeper.Count
-            + heldFaulty.Count + withoutFailover.Count + withoutStandby.Count + failingProbes.Count;
+            + heldFaulty.Count + withoutFailover.Count + withoutStandby.Count + failingProbes.Count + failingChecks.Count;
         var hasResources = table.Resources.Count + differing.Count > 0;
         var state = (hasResources && !table.Quorate) || (down.Count >= critical && down.Count > 0) ? CheckState.Critical
             : warningCount >= warning && warningCount > 0 ? CheckState.Warning
@@ -61,6 +62,7 @@ internal static class ResourceChecks
             FormatNames("in transition", inTransition.Select(static resource => resource.Name)) +
             FormatNames("held and not working", heldFaulty.Select(static resource => resource.Name)) +
             FormatNames("probes fail", failingProbes.Select(static resource => resource.Name)) +
+            FormatNames("checks fail", failingChecks.Select(static resource => resource.Name)) +
             FormatNames("cannot fail over", withoutFailover.Select(static resource => resource.Name)) +
             FormatNames("no ready standby", withoutStandby.Select(static resource => resource.Name)) +
             FormatNames("failed earlier", failed.Except(down).Select(static resource => resource.Name)) +

@@ -282,6 +282,18 @@ public sealed class ProblemDetectorsTests
     }
 
     [Fact]
+    public void Overdue_check_is_a_warning_that_the_checks_of_the_resource_fail()
+    {
+        ScanWarning[] warnings = [new("web", "check-overdue", "a check has not finished after 151 s", "")];
+
+        var problem = Assert.Single(new ProblemFactsBuilder(3)
+            .DetectProblems(facts => facts with { Keeper = new KeeperFacts(true, DaemonVersion.Text) { ScanWarnings = warnings } }));
+
+        Assert.Equal(("resource-checks-fail:web", ProblemLevel.Warning), (problem.Id, problem.Level));
+        Assert.Equal("web on n1: a check has not finished after 151 s.", problem.Text);
+    }
+
+    [Fact]
     public void Resource_running_on_two_nodes_is_reported_with_both_nodes()
     {
         var web = ProblemFactsBuilder.CreateResourceStatus(ResourceState.Running) with
