@@ -104,7 +104,7 @@ internal sealed class RemedyCatalogue(
                 Do($"Lower min_in_sync of {name} in the configuration"), "", "writes are acknowledged with fewer copies"),
             RemedyKind.OverrideQuorum => With(
                 Do($"Continue without the votes of {absent}", $"mbr quorum set-expected {remedy.Argument}"), $"{areOff} for good",
-                "then remove them with `mbr node remove`, and never start them with their old state directories, which causes split brain"),
+                "then use `mbr node remove`, and never start such a host with its old state directory, which causes split brain"),
             RemedyKind.LoseWrites => With(
                 Do($"Promote the copy on {node}", $"mbr resource promote {name} {node} --lose-writes"), "",
                 "acknowledged writes that only other copies have are lost"),

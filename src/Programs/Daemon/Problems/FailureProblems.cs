@@ -20,6 +20,7 @@ internal static class FailureProblems
         var streak = facts.Resources?.FailureStreaks.GetValueOrDefault(resource.Spec.Name) is { } known && !known.HasEnded(now)
             ? known
             : null;
+        if (streak is { IsExhausted: true } && resource.IsOut) return null;   // the outage lasts through each retry
         var seen = streak is null ? resource : resource with { Failures = [.. streak.Failures] };
         var hasCrashedOften = streak is { HasCrashed: true } && CountFailures(seen) >= RepeatedFailuresMin;
         if (resource.Failures.Count == 0 && !hasCrashedOften) return null;
