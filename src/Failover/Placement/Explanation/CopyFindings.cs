@@ -26,7 +26,8 @@ internal sealed class CopyFindings(InstanceEntry role, CopySet set, WaitOutlooks
             return DescribeLastResort(
                 new(
                     ReasonCodes.RecordMayBeStale,
-                    $"{WaitSentences.ListNodes(set.Unheard)} may have acknowledged writes alone, and is absent or has lost its state directory"),
+                    $"{WaitSentences.ListNodes(set.Unheard)} may have acknowledged writes alone, and is absent or has lost its "
+                    + $"state directory"),
                 present, [.. BringBack(set.Unheard), .. ListStatements()]);
         if (present.Exists(copy => set.FindObstacle(copy.Node) is null)) return null;
 
@@ -100,9 +101,9 @@ internal sealed class CopyFindings(InstanceEntry role, CopySet set, WaitOutlooks
             return Finding.Blocked(reason, WaitFor(WaitStep.Replay, recovering.Node, remedies));
         if (FindBestCopy(candidates) is { Node: { } node } best)
             return Finding.Blocked(reason, AwaitPeer(node) ?? new Outlook.Needs([.. remedies, best]));
-        if (candidates.Where(static copy => copy.Report is null)
-            .MaxBy(copy => obstacles.FindCopy(Name, copy.Node)?.Wish.Target) is { } copy)
-            return AwaitCopy(reason, copy, remedies);
+        var unreported = candidates.Where(static copy => copy.Report is null);
+        if (unreported.MaxBy(copy => obstacles.FindCopy(Name, copy.Node)?.Wish.Target is not null) is { } nearest)
+            return AwaitCopy(reason, nearest, remedies);
         remedies.AddRange(candidates.Select(each => new Remedy(RemedyKind.RepairCopy, each.Node, Name)));
         return Finding.Blocked(reason, remedies.Count > 0 ? new Outlook.Needs(remedies) : obstacles.Find(role, static _ => true));
     }

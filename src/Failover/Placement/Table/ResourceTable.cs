@@ -297,8 +297,8 @@ internal sealed class ResourceTable(TableState state, Dictionary<ulong, IReadOnl
     /// <summary>Describes the table for a forecast, in which every wait has just begun.</summary>
     public FailoverState Describe(bool isLive) => Describe(isLive, new WaitClock());
 
-    public FailoverState Describe(bool isLive, WaitClock clock) =>
-        new StatusBuilder(Catalog, state.CreateFencingPolicy(Quorum), Quorum, clock)
+    public FailoverState Describe(bool isLive, WaitClock clock) => new StatusBuilder(
+        Catalog, state.CreateFencingPolicy(Quorum), Quorum, clock)
     {
         IsLive = isLive,
         LeavingKeepers = [.. state.Members.Where(static member => member.Value.IsKeeperLeaving).Select(static member => member.Key)],

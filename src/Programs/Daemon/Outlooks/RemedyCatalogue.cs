@@ -54,10 +54,10 @@ internal sealed class RemedyCatalogue(
                 $"mbr resource clear {name}"),
             RemedyKind.PrepareNode => Do($"{DescribePreparation(resource, remedy)} on {node}"),
             RemedyKind.RepairProbedService => Do($"Repair what the probes of {name} check on {node}"),
-            RemedyKind.RepairStatusQuery =>
-                Do($"Repair the probe of {name} on {node}, whose error is in the keeper's log", "journalctl -n 20 -u membership-keeper", node),
-            RemedyKind.FinishUpgrade =>
-                Do($"Finish the package upgrade on {node}: answer its question, or complete it if it was interrupted", "dpkg --audit", node),
+            RemedyKind.RepairStatusQuery => Do(
+                $"Repair the probe of {name} on {node}, whose error is in the keeper's log", "journalctl -n 20 -u membership-keeper", node),
+            RemedyKind.FinishUpgrade => Do(
+                $"Finish the package upgrade on {node}: answer its question, or complete it if it was interrupted", "dpkg --audit", node),
             RemedyKind.RepairStop => Do($"Remove what keeps {name} from stopping on {node}; the keeper keeps trying"),
             RemedyKind.RepairCopy => Do($"Repair the copy of {name} on {node}", show),
             RemedyKind.RepairReplication => Do($"Check the disks of {name} and the replication link from {node}", show),

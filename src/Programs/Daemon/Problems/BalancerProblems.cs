@@ -15,8 +15,9 @@ internal static class BalancerProblems
     public static string DescribeLackOfServers(Failover.ResourceStatus resource)
     {
         var balancer = BalancerStatusMapper.ToProto(resource)!;   // not null: only a balancer lacks servers
+        var effect = balancer.Servers[^1] is { Fallback: true } last ? $"they go to the fallback {last.Name}" : "it refuses them";
         return $"{resource.Spec.Name} has {(balancer.MinServers > 1 ? $"fewer than {balancer.MinServers} servers" : "no server")} "
-            + $"for new connections, so {(balancer.Servers[^1] is { Fallback: true } last ? $"they go to the fallback {last.Name}" : "it refuses them")}";
+            + $"for new connections, so {effect}";
     }
 
     private static IEnumerable<Problem> Detect(string name, BalancerStatus balancer)

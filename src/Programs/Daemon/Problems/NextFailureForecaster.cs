@@ -155,12 +155,12 @@ internal sealed class NextFailureForecaster(RingHost host, TimeProvider time)
     /// <summary>Returns a sentence about the resources that are not serving, or null if there are none.</summary>
     public static string? DescribeOutages(IEnumerable<string> resources) =>
         resources.Distinct().Order(StringComparer.Ordinal).ToList() switch
-    {
-        [] => null,
-        [var only] => $"{only} is not serving.",
-        { Count: <= NamedOutagesMax } few => $"{NameListFormatter.Join(few)} are not serving.",
-        var many => $"{many.Count} resources are not serving.",
-    };
+        {
+            [] => null,
+            [var only] => $"{only} is not serving.",
+            { Count: <= NamedOutagesMax } few => $"{NameListFormatter.Join(few)} are not serving.",
+            var many => $"{many.Count} resources are not serving.",
+        };
 
     private static string DescribeTolerance(FailureTolerance tolerance, bool hasWitness)
     {

@@ -67,8 +67,8 @@ internal static class OutageProblems
     private static object GetCause(ResourceStatus resource, ColocationGroups groups) =>
         resource.IsHeld ? ("held", groups.FindHead(resource).Spec.Name)
         : resource.Outlook is Outlook.Until { Wait: { Resource.Length: 0 } wait } ? wait
-        : resource.Outlook is Outlook.Needs needs ? string.Join(
-            ' ', needs.Remedies.Select(static each => (each.Kind, each.Node, each.Resource)))
+        : resource.Outlook is Outlook.Needs needs
+            ? string.Join(' ', needs.Remedies.Select(static each => (each.Kind, each.Node, each.Resource)))
         : resource.Spec.Name;
 
     private static Problem Describe(ProblemFacts facts, ResourceStatus resource)
@@ -85,8 +85,8 @@ internal static class OutageProblems
             { LacksServers: true } => Create(ProblemKind.BalancerEmpty, BalancerProblems.DescribeLackOfServers(resource)),
             { State: ResourceState.Running } =>
                 Create(ProblemKind.ResourceDown, $"{name} is unreachable: its network interface on {owner} has no carrier"),
-            { State: ResourceState.Failed } =>
-                Create(ProblemKind.ResourceDown, $"{name} is not running on any node. It {FailureProblems.DescribeFailures(facts, resource)}"),
+            { State: ResourceState.Failed } => Create(
+                ProblemKind.ResourceDown, $"{name} is not running on any node. It {FailureProblems.DescribeFailures(facts, resource)}"),
             { State: ResourceState.Blocked } => Escalate(Create(ProblemKind.ResourceDown, $"{name} is blocked: {reason}"), isRoutine),
             { State: ResourceState.Stopping, Outlook: Outlook.Needs } or { Code: ReasonCodes.StopFailed } =>
                 Escalate(Create(ProblemKind.ResourceMoving, $"{name} does not stop: {reason}"), isRoutine: false),

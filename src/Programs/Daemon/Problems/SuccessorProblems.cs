@@ -99,8 +99,8 @@ internal static class SuccessorProblems
         return new Problem(
             ProblemKind.FencingNotConfigured, facts.Configuration.ClusterName,
             $"{Join(facts, nodes)} {have} no fence device and no usable watchdog. If {one} is lost, "
-            + $"{NameListFormatter.Join(exclusive.ConvertAll(static spec => spec.Name), "or")} stays blocked until an operator confirms that "
-            + "the node is down.",
+            + $"{NameListFormatter.Join(exclusive.ConvertAll(static spec => spec.Name), "or")} stays blocked until an operator "
+            + "confirms that the node is down.",
             "Configure `fence` or `watchdog` for each of these nodes.");
     }
 
