@@ -29,7 +29,7 @@ internal static class ResourceOwnershipSuites
 
     /// <summary>The time allowed for a resource to start, in nanoseconds. It exceeds the wait for earlier leases to expire.</summary>
     private const long StartTimeout = 1_500_000_000;
-    private const long StopTime = 2_000_000_000;
+    private const long StopTime = 6_000_000_000;
 
     /// <summary>The time for the witness to hear from all nodes, in nanoseconds.</summary>
     private const long WitnessStartupTime = 1_500_000_000;
@@ -95,8 +95,8 @@ internal static class ResourceOwnershipSuites
     };
 
     /// <summary>
-    /// Stops all resources before the snapshot. A keeper that holds a resource has a pending callback for its lease expiry, and callbacks
-    /// cannot be copied.
+    /// Stops all resources before the snapshot. A keeper that holds a resource has a pending callback for its lease expiry, and for five
+    /// seconds after a start or a stop another one for that step's time limit. Callbacks cannot be copied.
     /// </summary>
     private static void StopAllResources(SimulatedCluster world)
     {
