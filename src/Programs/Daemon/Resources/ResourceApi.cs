@@ -337,7 +337,11 @@ internal sealed class ResourceApi(
         known.State.Resources.FirstOrDefault(each => each.Spec.Name == before.Spec.Name)
         ?? before with
         {
-            State = ResourceState.Stopped, Owner = null, IsHeld = false, Outlook = new Quorum.Outlook.Idle(), Code = ReasonCodes.Removed,
+            State = ResourceState.Stopped,
+            Owner = null,
+            IsHeld = false,
+            Outlook = new Quorum.Outlook.Idle(),
+            Code = ReasonCodes.Removed,
         };
 
     private List<ResourceStatus> FindResources(string name) => ResourceLookup.Find(Current.State.Resources, name);

@@ -34,27 +34,27 @@ internal static class BlockedStates
             new(ReasonCodes.NoEligibleNode, "bring-online allow-another-node", "db only=1", static lab => lab.SetStandby(1)),
         ["failed everywhere"] =
             new(ReasonCodes.NoEligibleNode, "repair-resource", "db only=1 restarts=0", static lab => lab[1].FailResource("db"))
-        {
-            Repair = static lab => lab[1].FailingResources.Clear(),
-        },
+            {
+                Repair = static lab => lab[1].FailingResources.Clear(),
+            },
         ["no room"] = new(ReasonCodes.NoEligibleNode, "bring-back make-room", "db needs=4/4,2,2", static lab => Lose(lab, 1))
         {
             Repair = Heal,
         },
         ["its only node is absent"] =
             new(ReasonCodes.NoEligibleNode, "bring-back allow-another-node", "db only=1", static lab => Lose(lab, 1))
-        {
-            Repair = Heal,
-        },
+            {
+                Repair = Heal,
+            },
         ["apart"] = new(ReasonCodes.NoEligibleNode, "bring-online allow-another-node", "web only=1; db only=1,2 apart=web", static lab =>
             lab.SetStandby(2)),
         ["leader is stopped"] =
             new(ReasonCodes.LeaderNotPlaced, "start-resource", OnMount, static lab => lab.ActOnResource("data", ResourceAction.Stop)),
         ["follower failed"] =
             new(ReasonCodes.CannotFollow, "repair-resource", "ip; db with=ip alone restarts=0", static lab => lab[1].FailResource("db"))
-        {
-            Repair = static lab => lab[1].FailingResources.Clear(),
-        },
+            {
+                Repair = static lab => lab[1].FailingResources.Clear(),
+            },
         ["leases"] = new(ReasonCodes.LeasesNotExpired, "leases", "db prefer=1", static lab => lab.FormViews([2, 3], [1])),
         ["owner is lost"] = new(ReasonCodes.LostGrant, "bring-back confirm-down", Db, static lab => Lose(lab, 1)),
         ["peer may have acted"] =
@@ -83,9 +83,9 @@ internal static class BlockedStates
         ["keeper is silent"] = new(ReasonCodes.KeeperSilent, "restart-keeper", Db, static lab => lab[1].TimeOutKeeper()),
         ["leader is starting"] =
             new(ReasonCodes.AwaitsLeader, "start", "", static lab => AddWithSlowStart(lab, "ip prefer=1; db with=ip", "ip"))
-        {
-            Finish = static lab => lab[1].ReportResourceRecovered("ip"),
-        },
+            {
+                Finish = static lab => lab[1].ReportResourceRecovered("ip"),
+            },
         ["dependency is stopped"] =
             new(ReasonCodes.AwaitsDependency, "start-resource", "dns", static lab => Stop(lab, "dns", "dns; db after=dns")),
         ["dependency is held"] = new(ReasonCodes.AwaitsDependency, "release", "dns only=1", HoldDependencyBeforeItStarts),

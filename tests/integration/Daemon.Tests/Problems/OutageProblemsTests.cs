@@ -47,6 +47,7 @@ public sealed class OutageProblemsTests
         lab.Settle();
         history.Add(lab[2].Failover.State, 0, lab.Now);
 
+        lab[1].FailingResources.Clear();
         lab.RunForSeconds(5);
         history.Add(lab[2].Failover.State, 0, lab.Now);
 

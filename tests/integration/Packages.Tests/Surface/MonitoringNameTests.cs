@@ -26,7 +26,7 @@ public sealed partial class MonitoringNameTests
     [Fact]
     public void Problems_keep_their_ids() => ReleaseBaseline.AssertNothingRemoved(
         "problem-ids",
-        Methods(ProgramsUnderTest.ReadAssemblyIl("membershipd", "membershipd"))
+        ProgramsUnderTest.ReadAllAssemblyIl("membershipd").SelectMany(Methods)
             .Select(method => Constants(method.Body.Instructions).ToList())
             .Where(constants => constants.Contains("no-quorum") && constants.Contains("ring-stalled")).SelectMany(constants => constants));
 

@@ -63,7 +63,7 @@ public sealed class ServingTests(ITestOutputHelper output)
     [InlineData(Witness + Copies, "power-loss node=2;blackout fates=ob", "DataIsElsewhere LoseWrites")]
     [InlineData("quorum majority", "power-loss node=2;power-loss node=3", "NoMajority OverrideQuorum")]
     [InlineData(Witness, "witness-off;power-loss node=2", "NoMajority OverrideQuorum")]
-    [InlineData(Witness + Copies, "witness-off;power-loss node=2", "NoMajority OverrideQuorum LoseWrites")]
+    [InlineData(Witness + Copies, "witness-off;power-loss node=2", "NoMajority OverrideQuorum StateStayedDown")]
     public void Advice_leads_to_service_without_the_failed_host(string settings, string steps, string outcome) =>
         Assert.Equal(outcome, Play(settings + ";- advice", steps));
 
