@@ -52,6 +52,8 @@ internal sealed class RemedyCatalogue(
                 (unit is null ? $"Fix the error of {name} on {node}" : $"Fix the cause, which `journalctl -n 20 -u {unit}` shows on {node}")
                 + ", then clear the failures",
                 $"mbr resource clear {name}"),
+            RemedyKind.PrepareNode when unit is not null && FindCause(resource, remedy) == NotReadyCause.UnitMasked =>
+                Do("Unmask the systemd unit", $"systemctl unmask {unit}", node),
             RemedyKind.PrepareNode => Do($"{DescribePreparation(resource, remedy)} on {node}"),
             RemedyKind.RepairProbedService => Do($"Repair what the probes of {name} check on {node}"),
             RemedyKind.RepairStatusQuery => Do(
@@ -140,7 +142,6 @@ internal sealed class RemedyCatalogue(
         NotReadyCause.ForwardingOff => "Turn on IP forwarding for all interfaces",
         NotReadyCause.ProbeFails => $"Repair the probe of {remedy.Resource}",
         NotReadyCause.StateUnwritable => "Free space in the keeper's directory (below /run with systemd)",
-        NotReadyCause.UnitMasked => $"Unmask {FindUnit(resource)}",
         _ => "Install the service",
     };
 

@@ -71,10 +71,12 @@ internal static class SuccessorProblems
 
         bool HasObstacle(NodeId node, params string[] codes) => head.Obstacles.Any(each => each.Node == node && codes.Contains(each.Code));
 
-        Problem Create(ProblemLevel level, string text, IEnumerable<Remedy> remedies) =>
-            new Problem(ProblemKind.ResourceNotReady, name, level, $"{name} {text}.", "")
-                .WithOutlook(outlooks.ToProto(new Outlook.Serving(remedies))) with
-            { SuggestedCommand = $"mbr why {name}" };
+        Problem Create(ProblemLevel level, string text, IEnumerable<Remedy> remedies)
+        {
+            var outlook = outlooks.ToProto(new Outlook.Serving(remedies));
+            if (outlook.Remedies.All(static each => each.Command.Length == 0)) outlook.Remedies[0].Command = $"mbr why {name}";
+            return new Problem(ProblemKind.ResourceNotReady, name, level, $"{name} {text}.", "").WithOutlook(outlook);
+        }
     }
 
     /// <summary>The nodes share one problem, because one change of the configuration fixes all of them.</summary>

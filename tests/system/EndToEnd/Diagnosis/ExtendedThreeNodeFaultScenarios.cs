@@ -69,7 +69,7 @@ internal static class ExtendedThreeNodeFaultScenarios
     [
         new(
             "a unit is masked on its current node", RunOn("n1", "systemctl mask web; systemctl kill --signal=KILL web"), "web", "n1",
-            "masked"),
+            "masked") { ExpectedCommand = "systemctl unmask web.service && mbr resource clear web" },
         new("an operator left a node in standby", RunOn("n3", "mbr node standby n3"), "n3", "standby"),
         new("an operator left a resource on hold", RunOn("n3", "mbr resource hold web"), "web", "put on hold"),
         new(

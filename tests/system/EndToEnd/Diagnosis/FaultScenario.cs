@@ -25,6 +25,9 @@ internal sealed record FaultScenario(string Name, Func<SystemdHosts, Task> Injec
     /// <summary>True if the suggested command must also run after the manual repair.</summary>
     public bool NeedsSuggestedCommand { get; init; }
 
+    /// <summary>A part of the suggested command, if that depends on a periodic check which can end after the first report.</summary>
+    public string ExpectedCommand { get; init; } = "";
+
     /// <summary>A final step after the problem has disappeared, such as booting a host that stayed off while its services moved.</summary>
     public Func<SystemdHosts, Task>? FinalRepair { get; init; }
 

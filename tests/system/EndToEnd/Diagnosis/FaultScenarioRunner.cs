@@ -130,7 +130,7 @@ internal sealed class FaultScenarioRunner : IAsyncDisposable
         await Eventually.HoldsAsync(
             $"a status on {scenario.ObserverNodeName} that reports {string.Join(", ", scenario.ExpectedKeywords)}", WaitTimeout,
             () => (screen = StatusScreen.Capture(_hosts, scenario.ObserverNodeName)).FindDisplayedProblem(scenario.ExpectedKeywords)
-                is not null,
+                is { } problem && problem.Command.Contains(scenario.ExpectedCommand, StringComparison.Ordinal),
             () => $"\n{screen}");
         return (screen!.FindDisplayedProblem(scenario.ExpectedKeywords)!, screen);
     }
