@@ -98,7 +98,7 @@ mkdir -p "$out"
 rm -f "$out"/membership{,-corosync,-dbgsym}_*_"$arch".{deb,tar.gz}     # of earlier versions: whoever installs membership_*.deb means one
 packaging/debian/tarball.sh "$files" "$out/membership_${version}_$arch.tar.gz" "$changed"
 package "$files" membership packaging/debian "libc6 (>= ${libc#GLIBC_}), libssl3t64 | libssl3" \
-    'Recommends: nftables
+    'Recommends: ca-certificates, nftables
 Description: cluster membership, quorum, failover and locks
  Membership is a high-availability cluster layer. It provides cluster
  membership, quorum, failover of virtual IPs and services, fencing (STONITH)

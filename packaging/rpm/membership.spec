@@ -21,6 +21,7 @@ Requires: glibc >= %{glibc_floor}
 Requires: libssl.so.3()(64bit)
 Requires: bash
 Requires: coreutils
+Recommends: ca-certificates
 Recommends: nftables
 
 %description

@@ -118,4 +118,7 @@ public static class ProtocolFeatures
 
     /// <summary>A hold remembers its node, and keeps the resource's group there after its grant has ended.</summary>
     public const uint HoldsKeepNode = ProtocolVersions.V7;
+
+    /// <summary>A receiver of alerts can have a format and a CA file, and can select the ends of incidents.</summary>
+    public const uint AlertFormats = ProtocolVersions.V7;
 }

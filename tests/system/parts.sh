@@ -182,8 +182,12 @@ system_patch-day() { run_lab_part patch-day; }
 # Debian's Ansible builds, changes and repairs a cluster with the packaged role.
 system_ansible() { run_lab_part ansible; }
 
-# Power losses of the owner and of the sender of alerts reach a webhook, a command and a mailbox.
-system_alerts() { run_lab_part alerts; }
+# Power losses of the owner and of the sender of alerts reach a webhook, a command and a mailbox. A service that keeps crashing is
+# one incident, also in Alertmanager.
+system_alerts() {
+    tests/system/unpack-packages.sh alertmanager || echo "could not unpack prometheus-alertmanager"
+    run_lab_part alerts
+}
 
 # Real services through the faults and operations that MEMBERSHIP_TEST_SEED draws, for MEMBERSHIP_FAULT_MINUTES.
 # The programs are the native ones, because a daemon that compiles its code as it starts can outlast the grace on a busy host.

@@ -8,6 +8,7 @@ set -euo pipefail
 
 declare -A sets=(
     [agents]='resource-agents'
+    [alertmanager]='prometheus-alertmanager'
     [services]='apache2 nginx mariadb-server postgresql slapd ldap-utils bind9 bind9-dnsutils bind9-host postfix rsync curl wget psmisc e2fsprogs kmod'
     [firewall]='conntrack conntrackd procps'
     [host-firewalls]='ufw firewalld iptables dbus-daemon'

@@ -212,12 +212,19 @@ internal sealed class DaemonModules
         var (launcher, time) = (CreateKeeperLauncher(), TimeProvider.System);
         var transport = new AlertTransport(new KeeperAlertClient(_parts.KeeperDirectory, LaunchKeeper, time), time);
         var directory = _parts.DaemonContext.StateDirectory;
-        var waiting = new WaitingAlertsFile(directory, error => Log.StateDirectoryWarning(Logger, directory, error));
+        var addresses = new LoginAddresses(CurrentConfiguration, Self, () => reload.LastValidFile.Api);
         var dispatcher = new AlertDispatcher(
-            Self.Id, CurrentConfiguration, () => reload.LastValidFile.Alerts, _parts.Problems, _parts.Reports,
-            _parts.RingRecords.QuorumStates, transport, waiting, Logger, time);
+            Self.Id, CurrentConfiguration, () => reload.LastValidFile.Alerts, _parts.Problems, _parts.Reports, _parts.RingRecords, transport,
+            Logger, time)
+        {
+            WaitingFile = new WaitingAlertsFile(directory, Warn),
+            IncidentsFile = new OpenIncidentsFile(directory, Warn),
+            FindPageUrl = addresses.FindOwnPage,
+        };
         _parts.HistoryRecorder.Recorded += dispatcher.OnRecorded;
         return [dispatcher, new AlertApi(dispatcher)];
+
+        void Warn(string error) => Log.StateDirectoryWarning(Logger, directory, error);
 
         void LaunchKeeper()
         {

@@ -11,6 +11,9 @@ internal sealed partial class AlertReader(string directory)
 
     private static readonly string[] TargetKeys = ["mail", "url", "command"];
 
+    /// <summary>The keys of a webhook that release 0.2.0 lacks.</summary>
+    private static readonly string[] FormatKeys = ["format", "routing_key", "ca_file"];
+
     /// <summary>The headers that describe the body or the connection, which the sender sets.</summary>
     private static readonly string[] ReservedHeaderPrefixes = ["Content-", "Transfer-Encoding", "Connection"];
 
@@ -24,9 +27,16 @@ internal sealed partial class AlertReader(string directory)
             if (file.ReadSection(item, $"alerts[{index}]", Example, AlertKeys.Receiver) is not { } map) continue;
             var name = ConfigurationReader.ReadName(map, "name", "Give the receiver a name, such as name: ops.");
             if (name.Length > 0 && !names.Add(name)) map.AddError("name", $"is {Printable.Quote(name)}, like an earlier one. Rename one.");
-            var (target, user, events) = (ReadTarget(map), ReadUser(map), ReadEvents(map));
+            var (target, user) = (ReadTarget(map), ReadUser(map));
+            var events = ReadEvents(map, target is AlertTarget.Webhook { Format: AlertFormat.Alertmanager or AlertFormat.PagerDuty });
             var (timeout, retryFor) = (map.ReadDuration("timeout"), map.ReadDuration("retry_for"));
-            if (target is not null) receivers.Add(new AlertReceiver(name, target, events, timeout, retryFor) { User = user });
+            if (target is null) continue;
+            receivers.Add(new AlertReceiver(name, target, events, timeout, retryFor)
+            {
+                User = user,
+                IsNewerThanVersion6 = Array.Exists(FormatKeys, key => map.Find(key) is not null)
+                    || (map.Find("events") is not null && events.Contains(AlertKinds.IncidentEnded)),
+            });
         }
 
         if (items.Count > AlertReceiver.CountMax)
@@ -36,7 +46,8 @@ internal sealed partial class AlertReader(string directory)
 
     private AlertTarget? ReadTarget(YamlMapBinder map)
     {
-        if (map.Find("headers") is not null && map.Find("url") is null) map.AddError("headers", "applies only to url. Delete the line.");
+        foreach (var key in FormatKeys.Append("headers").Where(key => map.Find(key) is not null && map.Find("url") is null))
+            map.AddError(key, "applies only to url. Delete the line.");
         switch (Array.FindAll(TargetKeys, key => map.Find(key) is not null))
         {
             case ["mail"]: return ReadMail(map);
@@ -78,7 +89,37 @@ internal sealed partial class AlertReader(string directory)
             || (!sample.Any(static each => each <= ' ') && Uri.TryCreate(sample, UriKind.Absolute, out var parsed)
                 && parsed.Scheme is "http" or "https");
         if (!isValid) map.AddError("url", $"must be an http:// or https:// URL without spaces. {Remedy}");
-        return new AlertTarget.Webhook(ResolveSecrets(url), headers);
+        var format = map.ReadChoice(
+            "format", AlertFormat.Json, [.. Enum.GetValues<AlertFormat>().Select(static each => ($"{each}".ToLowerInvariant(), each))]);
+        return new AlertTarget.Webhook(ResolveSecrets(url), headers)
+        {
+            Format = format,
+            RoutingKey = ReadRoutingKey(map, format),
+            CaFile = ReadCaFile(map, url),
+        };
+    }
+
+    private string? ReadRoutingKey(YamlMapBinder map, AlertFormat format)
+    {
+        const string Remedy = "Example: routing_key: \"${secret_file:pagerduty.key}\".";
+        if (map.Find("routing_key") is null)
+        {
+            if (format == AlertFormat.PagerDuty) map.AddError("format", $"is pagerduty, which needs the integration key. {Remedy}");
+            return null;
+        }
+
+        if (format != AlertFormat.PagerDuty) map.AddError("routing_key", "applies only to format: pagerduty. Add that, or delete the line.");
+        if (map.ReadString("routing_key", "the integration key", Remedy) is not { } key) return null;
+        if (key.Length == 0) map.AddError("routing_key", $"is empty, but must be the integration key. {Remedy}");
+        return ResolveSecrets(key);
+    }
+
+    private string? ReadCaFile(YamlMapBinder map, string url)
+    {
+        var file = map.ReadFilePath("ca_file", directory, "Example: ca_file: /etc/ssl/monitoring-ca.pem.");
+        if (file is not null && url.StartsWith("http://", StringComparison.OrdinalIgnoreCase))
+            map.AddError("ca_file", "has no effect on an http:// URL. Use https://, or delete the line.");
+        return file;
     }
 
     private SortedDictionary<string, string> ReadHeaders(YamlMapBinder map)
@@ -113,14 +154,18 @@ internal sealed partial class AlertReader(string directory)
         return user;
     }
 
-    private static IReadOnlyList<string> ReadEvents(YamlMapBinder map)
+    /// <param name="tracksIncidents">The receiver gets no moves, which nothing would resolve, and all ends.</param>
+    private static List<string> ReadEvents(YamlMapBinder map, bool tracksIncidents)
     {
-        if (map.Find("events") is null) return AlertKinds.Selectable;
-        var remedy = $"Use {YamlMapBinder.JoinWithOr(AlertKinds.Selectable)}.";
-        HashSet<string> kinds = [];
+        List<string> allowed = [.. AlertKinds.Selectable.Where(kind => !tracksIncidents || kind != AlertKinds.ResourceMoved)];
+        if (map.Find("events") is null) return allowed;
+        var remedy = $"Use {YamlMapBinder.JoinWithOr(allowed)}.";
+        HashSet<string> kinds = [.. allowed.Where(kind => tracksIncidents && AlertKinds.IsEnd(kind))];
         foreach (var (text, at, path) in map.ReadStrings("events", "Example: events: [node-lost].", "a kind of event", remedy))
         {
-            if (AlertKinds.Selectable.Contains(text)) kinds.Add(text);
+            if (allowed.Contains(text)) kinds.Add(text);
+            else if (text == AlertKinds.ResourceMoved)
+                map.Errors.Add(at, path, $"is {text}, but this format gets only incidents. Send moves to another receiver.");
             else map.Errors.Add(at, path, $"is {Printable.Quote(text)}, which is not a kind of event. {remedy}");
         }
 

@@ -2,7 +2,7 @@ using static Membership.Configuration.YamlLookup;
 
 namespace Membership.Configuration;
 
-/// <summary>Warns of a receiver of alerts whose program this host lacks. It is no error, because the host may not be a node.</summary>
+/// <summary>Warns of a receiver of alerts whose program or CA file this host lacks. The host may not be a node.</summary>
 internal static class AlertProgramReview
 {
     private const UnixFileMode AnyExecute = UnixFileMode.UserExecute | UnixFileMode.GroupExecute | UnixFileMode.OtherExecute;
@@ -25,6 +25,14 @@ internal static class AlertProgramReview
                     mail, $"alerts[{index}].mail",
                     $"needs {AlertTarget.Mail.SendmailPath}, which is missing on this host, so this alert fails. "
                     + "Install a mail agent, such as dma, on each node.");
+        }
+
+        foreach (var (index, (item, receiver)) in items.Zip(configuration.Alerts).Index())
+        {
+            if (receiver.Target is AlertTarget.Webhook { CaFile: { } path } && !File.Exists(path) && Find(item, "ca_file") is { } value)
+                errors.AddWarning(
+                    value, $"alerts[{index}].ca_file",
+                    $"names {Printable.Quote(path)}, which is missing on this host, so this alert fails. Copy the file to each node.");
         }
 
         return result with { Warnings = [.. result.Warnings, .. errors.Warnings] };

@@ -25,6 +25,23 @@ internal static class AlertKeys
             RangeText = "an `http://` or `https://` URL",
             MayHoldSecrets = true,
         },
+        new("format", Choice("json", "alertmanager", "pagerduty", "teams"))
+        {
+            Meaning = "The [form of the requests](../recipes/alerts.md#alertmanager-pagerduty-and-teams) to `url`.",
+            DefaultText = "`json`",
+        },
+        new("routing_key", AnyText)
+        {
+            Meaning = "The integration key of the service in PagerDuty.",
+            DefaultText = "required with `format: pagerduty`",
+            MayHoldSecrets = true,
+        },
+        new("ca_file", AnyText)
+        {
+            Meaning = "The CA certificates that an HTTPS server at `url` is checked against. Every node needs the file.",
+            DefaultText = "those of the system",
+            RangeText = "a PEM file",
+        },
         new("headers", MapOf(Scalar))
         {
             Meaning = "Additional HTTP headers for `url`, such as `Authorization`.",

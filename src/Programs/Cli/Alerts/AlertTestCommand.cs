@@ -31,7 +31,8 @@ internal static class AlertTestCommand
     private static Screen Draw(Terminal terminal, TestAlertsResponse response)
     {
         var screen = new Screen(terminal);
-        foreach (var result in response.Results) screen.AddLine(new StyledSpan(Describe(result, response.Node)));
+        foreach (var result in response.Results)
+            screen.AddLine(new StyledSpan($"{Describe(result, response.Node)} {result.Hint}".TrimEnd()));
         return screen;
     }
 

@@ -4,7 +4,6 @@ using Membership.Daemon.Configuration;
 using Membership.Daemon.History;
 using Membership.Daemon.Problems;
 using Membership.Daemon.Reports;
-using Membership.Daemon.Views;
 using Membership.Links;
 using Membership.V1;
 using Microsoft.Extensions.Logging;
@@ -17,24 +16,32 @@ namespace Membership.Daemon.Alerts;
 /// <param name="reports">Carries the receipts and episodes between the members.</param>
 internal sealed class AlertDispatcher(
     NodeId self, CurrentConfiguration current, Func<IReadOnlyList<AlertReceiver>> getReceivers, ProblemRegistry problems,
-    MemberReports reports, QuorumHistory quorum, AlertTransport transport, WaitingAlertsFile file, ILogger logger, TimeProvider time)
+    MemberReports reports, RingEventStores ring, AlertTransport transport, ILogger logger, TimeProvider time)
     : IDaemonModule, IAlertEffects
 {
     private static readonly TimeSpan TickInterval = TimeSpan.FromSeconds(1);
 
     private readonly ConcurrentQueue<AlertEvent> _observed = [];   // emptied at each tick, and fed from the history's bounded queue
     private readonly ConcurrentQueue<string> _passedTests = [];
-    private readonly List<(string Receiver, int EventCount, Task<string?> Result)> _deliveries = [];
+    private readonly List<(string Receiver, int EventCount, Task<DeliveryResult> Result)> _deliveries = [];
     private readonly Dictionary<string, string?> _loggedErrors = [];
     private volatile IReadOnlyDictionary<string, NodeId> _firstSenders = new Dictionary<string, NodeId>();
     private volatile AlertReport? _report;
+    private (object? Resources, object? Quorum, IncidentFacts Value) _facts = (null, null, IncidentFacts.None);
     private CancellationToken _stopping;
+
+    public required WaitingAlertsFile WaitingFile { get; init; }
+
+    public required OpenIncidentsFile IncidentsFile { get; init; }
+
+    /// <summary>Returns the address of this node's web page, or null if it has none that other hosts can reach.</summary>
+    public required Func<string?> FindPageUrl { get; init; }
 
     public string LocalNodeName => current.GetDisplayName(self);
 
     public IReadOnlyList<AlertReceiver> Receivers => getReceivers();
 
-    private bool IsQuorate => quorum.Current?.State.IsQuorate == true;
+    private bool IsQuorate => ring.QuorumStates.Current?.State.IsQuorate == true;
 
     IEnumerable<Task> IDaemonModule.Start(CancellationToken cancellationToken) => [RunAsync(cancellationToken)];
 
@@ -49,14 +56,14 @@ internal sealed class AlertDispatcher(
     {
         var test = new AlertEvent(
             AlertKinds.Test, $"{Guid.NewGuid()}", time.GetUtcNow(), LocalNodeName, $"test alert from {LocalNodeName}");
-        var error = await transport.SendAsync(receiver, CreateMessage([test]), cancellationToken);
-        if (error is null) _passedTests.Enqueue(receiver.Name);
+        var result = await transport.SendAsync(receiver, CreateMessage([test], open: []), cancellationToken);
+        if (result.Error is null) _passedTests.Enqueue(receiver.Name);
         var first = current.GetDisplayName(_firstSenders.GetValueOrDefault(receiver.Name, self));
-        return new AlertTestResult { Name = receiver.Name, Error = error ?? "", FirstSender = first };
+        return new AlertTestResult { Name = receiver.Name, Error = result.Error ?? "", FirstSender = first, Hint = result.Hint };
     }
 
-    void IAlertEffects.Send(AlertReceiver receiver, IReadOnlyList<AlertEvent> events) =>
-        _deliveries.Add((receiver.Name, events.Count, transport.SendAsync(receiver, CreateMessage(events), _stopping)));
+    void IAlertEffects.Send(AlertReceiver receiver, IReadOnlyList<AlertEvent> events, IReadOnlyList<AlertEvent> open) =>
+        _deliveries.Add((receiver.Name, events.Count, transport.SendAsync(receiver, CreateMessage(events, open), _stopping)));
 
     void IAlertEffects.Dropped(AlertReceiver receiver, int count) =>
         AlertLog.Dropped(logger, LocalNodeName, Plural.Format(count, "event"), receiver.Name);
@@ -76,8 +83,8 @@ internal sealed class AlertDispatcher(
         await Task.Yield();   // a hung disk must not delay the start of other modules
         try
         {
-            await TickAsync(planner, time.GetElapsedTime(start), file.Take());
-            while (await timer.WaitForNextTickAsync(cancellationToken)) await TickAsync(planner, time.GetElapsedTime(start), []);
+            await TickAsync(planner, time.GetElapsedTime(start), WaitingFile.Take(), IncidentsFile.Read());
+            while (await timer.WaitForNextTickAsync(cancellationToken)) await TickAsync(planner, time.GetElapsedTime(start), [], null);
         }
         catch (OperationCanceledException)
         {
@@ -86,18 +93,18 @@ internal sealed class AlertDispatcher(
             await deliveries.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
-        var unplanned = from receiver in Receivers from alert in _observed select new WaitingAlert(receiver.Name, alert);
-        file.Save([.. planner.Waiting, .. unplanned]);
+        WaitingFile.Save([.. planner.ListWaiting([.. _observed])]);
+        await IncidentsFile.Writing;
     }
 
-    private async Task TickAsync(AlertPlanner planner, TimeSpan now, IReadOnlyList<WaitingAlert> saved)
+    private async Task TickAsync(AlertPlanner planner, TimeSpan now, IReadOnlyList<WaitingAlert> saved, AlertReport? stored)
     {
         foreach (var delivery in _deliveries.FindAll(static each => each.Result.IsCompleted))
         {
             _deliveries.Remove(delivery);
-            var error = await delivery.Result;
-            planner.OnDeliveryEnded(now, delivery.Receiver, error);
-            LogResult(delivery.Receiver, delivery.EventCount, error);
+            var result = await delivery.Result;
+            planner.OnDeliveryEnded(now, delivery.Receiver, result);
+            LogResult(delivery.Receiver, delivery.EventCount, result.Error);
         }
 
         while (_passedTests.TryDequeue(out var receiver)) planner.OnTestSucceeded(receiver);
@@ -109,21 +116,34 @@ internal sealed class AlertDispatcher(
         {
             Events = events,
             Saved = saved,
+            Stored = stored,
             Problems = problems.Problems,
+            Facts = ReadFacts(),
             IsQuorate = IsQuorate,
         });
         problems.AlertFailures = planner.Failures;
         _firstSenders = planner.FirstSenders;
+        IncidentsFile.Update(planner.Unended);
     }
 
-    /// <summary>Logs each delivery, and each failure that differs from the one before.</summary>
+    private IncidentFacts ReadFacts()
+    {
+        var (resources, quorum) = (ring.Resources.Current?.State, ring.QuorumStates.Current?.State);
+        if (resources is null || quorum is null) return IncidentFacts.None;
+        if (!ReferenceEquals(resources, _facts.Resources) || !ReferenceEquals(quorum, _facts.Quorum))
+            _facts = (resources, quorum, IncidentFacts.From(resources, quorum.Members, current.GetDisplayName));
+        return _facts.Value;
+    }
+
+    /// <summary>Logs each delivery of events, and each failure that differs from the one before.</summary>
     private void LogResult(string receiver, int eventCount, string? error)
     {
-        if (error is null) AlertLog.Sent(logger, LocalNodeName, Plural.Format(eventCount, "event"), receiver);
-        else if (error != _loggedErrors.GetValueOrDefault(receiver)) AlertLog.Failed(logger, LocalNodeName, receiver, error);
+        if (error is null && eventCount > 0) AlertLog.Sent(logger, LocalNodeName, Plural.Format(eventCount, "event"), receiver);
+        else if (error is not null && error != _loggedErrors.GetValueOrDefault(receiver))
+            AlertLog.Failed(logger, LocalNodeName, receiver, error);
         _loggedErrors[receiver] = error;
     }
 
-    private AlertMessage CreateMessage(IReadOnlyList<AlertEvent> events) =>
-        new(current.Value.ClusterName, LocalNodeName, IsQuorate, events);
+    private AlertMessage CreateMessage(IReadOnlyList<AlertEvent> events, IReadOnlyList<AlertEvent> open) =>
+        new(current.Value.ClusterName, LocalNodeName, IsQuorate, events) { Open = open, PageUrl = FindPageUrl() };
 }

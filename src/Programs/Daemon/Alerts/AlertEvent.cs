@@ -1,6 +1,8 @@
 using System.Buffers.Binary;
+using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
+using System.Text.Json.Serialization;
 
 namespace Membership.Daemon.Alerts;
 
@@ -12,7 +14,11 @@ namespace Membership.Daemon.Alerts;
 /// <param name="Text">A sentence of names and fixed words.</param>
 internal sealed record AlertEvent(string Kind, string Key, DateTimeOffset At, string About, string Text)
 {
+    public const string Warning = "warning";
+    public const string Critical = "critical";
+
     private const int IdBytes = 16;
+    private const int DetailLengthMax = 2000;
 
     /// <summary>The cause or the explanation. It may quote a program's output.</summary>
     public string Detail { get; init; } = "";
@@ -28,6 +34,29 @@ internal sealed record AlertEvent(string Kind, string Key, DateTimeOffset At, st
 
     /// <summary>The level of the problem: <c>warning</c> or <c>critical</c>.</summary>
     public string? Level { get; init; }
+
+    /// <summary>The name of the <see cref="Alerts.Incident"/> to which the event belongs, or null.</summary>
+    public string? Incident { get; init; }
+
+    /// <summary>The problem was announced as a warning before it became critical.</summary>
+    public bool WasWarning { get; init; }
+
+    /// <summary>The move is due to an operator or to the loss of a node or a quorum, and not to a failure.</summary>
+    public bool HasOutsideCause { get; init; }
+
+    /// <summary>The severity for a receiver that needs one for every event.</summary>
+    [JsonIgnore]
+    public string Severity => Level ?? (Incident is null ? "info" : Warning);
+
+    /// <summary>False for a service that is only affected by the incident of another.</summary>
+    [JsonIgnore]
+    public bool IsAboutOwnIncident => Incident is null || Alerts.Incident.GetSubject(Incident) == About;
+
+    [JsonIgnore]
+    public string PrintableDetail => Printable.Escape(Detail, DetailLengthMax);
+
+    [JsonIgnore]
+    public string ShortTime => At.UtcDateTime.ToString("yyyy-MM-dd HH:mm:ss 'UTC'", CultureInfo.InvariantCulture);
 
     /// <summary>Returns the id by which a receiver recognizes a repeated event.</summary>
     public string GetId(string cluster) => Convert.ToHexStringLower(Hash(cluster), 0, IdBytes);

@@ -24,11 +24,21 @@ internal sealed class AlertOutbox(AlertSender self, AlertReceiver receiver)
     /// <summary>How long one member tries to deliver an event before the next one does.</summary>
     public static readonly TimeSpan Turn = TimeSpan.FromMinutes(1);
 
+    /// <summary>The longest pause that a receiver can ask for. A wrong header must not silence the alerts for days.</summary>
+    public static readonly TimeSpan RetryAfterMax = TimeSpan.FromMinutes(10);
+
+    /// <summary>PagerDuty needs a request for each incident, and all must fit into one time limit.</summary>
+    private const int PagerDutyBatchMax = 10;
+
+    /// <summary>How often each member repeats the open incidents to Alertmanager, which otherwise resolves them.</summary>
+    private static readonly TimeSpan RefreshInterval = TimeSpan.FromMinutes(1);
+
     private static readonly TimeSpan FirstRetryDelay = TimeSpan.FromSeconds(2);
 
     private readonly List<Pending> _pending = [];
     private List<Pending>? _inFlight;
     private TimeSpan _notBefore;
+    private TimeSpan _refreshAt;
     private TimeSpan _retryDelay = FirstRetryDelay;
 
     public AlertReceiver Receiver { get; private set; } = receiver;
@@ -36,14 +46,19 @@ internal sealed class AlertOutbox(AlertSender self, AlertReceiver receiver)
     /// <summary>Why this node's last delivery failed. Null once the receiver has accepted anything since, from any member.</summary>
     public string? Error { get; private set; }
 
+    /// <summary>The end of the pause that the receiver has asked any member for.</summary>
+    public TimeSpan PausedUntil { get; private set; }
+
     /// <summary>The events whose delivery no member has reported, including those in flight.</summary>
     public IEnumerable<AlertEvent> Waiting => _pending.Select(static each => each.Event);
+
+    private int BatchSize => Receiver.Format == AlertFormat.PagerDuty ? PagerDutyBatchMax : BatchMax;
 
     /// <summary>Replaces the receiver's settings. The waiting events go to the new destination.</summary>
     public void Configure(AlertReceiver changed)
     {
         if (ReferenceEquals(changed, Receiver)) return;
-        if (changed.FormatForComparison() != Receiver.FormatForComparison()) ForgetFailure();
+        if (changed.FormatForComparison() != Receiver.FormatForComparison()) Reset();
         Receiver = changed;
     }
 
@@ -76,13 +91,20 @@ internal sealed class AlertOutbox(AlertSender self, AlertReceiver receiver)
         return expired + surplus;
     }
 
+    /// <summary>Honours a <c>Retry-After</c> header.</summary>
+    public void PauseFor(TimeSpan now, TimeSpan length) =>
+        PausedUntil = TimeSpan.FromTicks(Math.Max(PausedUntil.Ticks, (now + (length < RetryAfterMax ? length : RetryAfterMax)).Ticks));
+
     /// <summary>Returns the events to send now, or null. <see cref="Complete"/> must follow a batch.</summary>
-    public IReadOnlyList<AlertEvent>? TakeBatch(TimeSpan now, IReadOnlySet<AlertSender> present)
+    /// <param name="hasOpenIncidents">If true, a batch without events repeats those to Alertmanager.</param>
+    public IReadOnlyList<AlertEvent>? TakeBatch(TimeSpan now, IReadOnlySet<AlertSender> present, bool hasOpenIncidents)
     {
-        if (_inFlight is not null || now < _notBefore) return null;
-        var own = _pending.Where(each => IsOwnTurn(each, now, present)).Take(BatchMax).ToList();
-        if (own.Count == 0 || now - own[0].Since < BatchDelay) return null;
-        _inFlight = own;
+        if (!hasOpenIncidents) _refreshAt = now + RefreshInterval;
+        if (_inFlight is not null || now < _notBefore || now < PausedUntil) return null;
+        var own = _pending.Where(each => IsOwnTurn(each, now, present)).Take(BatchSize).ToList();
+        var isDue = own.Count > 0 ? now - own[0].Since >= BatchDelay : Receiver.Format == AlertFormat.Alertmanager && now >= _refreshAt;
+        if (!isDue) return null;
+        (_inFlight, _refreshAt) = (own, now + RefreshInterval);
         return own.ConvertAll(static each => each.Event);
     }
 
@@ -92,6 +114,12 @@ internal sealed class AlertOutbox(AlertSender self, AlertReceiver receiver)
     {
         var batch = _inFlight ?? throw new InvalidOperationException($"no delivery to {Receiver.Name} is in progress");
         _inFlight = null;
+        if (batch.Count == 0)
+        {
+            if (error is null) ForgetFailure();
+            return [];
+        }
+
         if (error is not null)
         {
             // If alerts about failed deliveries raised that problem again, one broken node would cause alerts forever.
@@ -101,12 +129,18 @@ internal sealed class AlertOutbox(AlertSender self, AlertReceiver receiver)
         }
 
         _pending.RemoveAll(batch.Contains);
-        (Error, _retryDelay, _notBefore) = (null, FirstRetryDelay, batch.Count < BatchMax ? now + Pause : now);
+        (Error, _retryDelay, _notBefore) = (null, FirstRetryDelay, batch.Count < BatchSize ? now + Pause : now);
         return batch.ConvertAll(static each => each.Receipt);
     }
 
-    /// <summary>Ends the problem, because the receiver has accepted something or has new settings.</summary>
-    public void ForgetFailure() => (Error, _retryDelay) = (null, FirstRetryDelay);
+    /// <summary>Ends the problem and the pause, because the receiver has accepted a test or has new settings.</summary>
+    public void Reset()
+    {
+        ForgetFailure();
+        PausedUntil = TimeSpan.Zero;
+    }
+
+    private void ForgetFailure() => (Error, _retryDelay) = (null, FirstRetryDelay);
 
     private bool IsOwnTurn(Pending pending, TimeSpan now, IReadOnlySet<AlertSender> present)
     {

@@ -18,7 +18,12 @@ internal sealed record AlertInputs(
     /// <summary>In the first tick, the events that the previous daemon has saved.</summary>
     public IReadOnlyList<WaitingAlert> Saved { get; init; } = [];
 
+    /// <summary>In the first tick, the episodes that were open when the previous daemon ended.</summary>
+    public AlertReport? Stored { get; init; }
+
     public IReadOnlyList<Problem> Problems { get; init; } = [];
+
+    public IncidentFacts Facts { get; init; } = IncidentFacts.None;
 
     public bool IsQuorate { get; init; }
 }
@@ -27,7 +32,8 @@ internal sealed record AlertInputs(
 internal interface IAlertEffects
 {
     /// <summary>Starts a delivery, whose result must reach <see cref="AlertPlanner.OnDeliveryEnded"/> in a later call.</summary>
-    void Send(AlertReceiver receiver, IReadOnlyList<AlertEvent> events);
+    /// <param name="open">The events that describe the open incidents.</param>
+    void Send(AlertReceiver receiver, IReadOnlyList<AlertEvent> events, IReadOnlyList<AlertEvent> open);
 
     /// <summary>Reports events that this node will not send any more.</summary>
     void Dropped(AlertReceiver receiver, int count);
@@ -48,8 +54,10 @@ internal sealed class AlertPlanner(AlertSender self, IAlertEffects effects)
     private readonly SortedDictionary<string, AlertOutbox> _outboxes = new(StringComparer.Ordinal);
     private readonly Dictionary<string, AlertOutbox> _sending = [];   // by receiver; the outbox may have been removed since
     private readonly Queue<(ulong Receipt, TimeSpan At)> _receipts = [];
+    private readonly Dictionary<string, ReceiverPause> _pauses = [];   // that receivers have asked this node for
     private Dictionary<AlertSender, Peer> _peers = [];
-    private ProblemEpisodes _episodes = new();
+    private IncidentTracker _incidents = new();
+    private DateTimeOffset _clock;
     private bool _hasNews;
     private bool _isReportStale;
 
@@ -61,36 +69,50 @@ internal sealed class AlertPlanner(AlertSender self, IAlertEffects effects)
     public IReadOnlyDictionary<string, NodeId> FirstSenders =>
         _outboxes.Keys.ToDictionary(static name => name, name => ListSenders(name)[0].Node);
 
-    /// <summary>The events to save for the next daemon.</summary>
-    public IEnumerable<WaitingAlert> Waiting =>
-        from outbox in _outboxes from alert in outbox.Value.Waiting select new WaitingAlert(outbox.Key, alert);
+    /// <summary>The episodes to store for the next daemon.</summary>
+    public AlertReport Unended => _incidents.ListUnended();
 
     public void Tick(AlertInputs inputs)
     {
+        _clock = inputs.Clock;
         Configure(inputs.Receivers);
         foreach (var (receiver, alert) in inputs.Saved)
             _outboxes.GetValueOrDefault(receiver)?.Resume(inputs.Now, alert, inputs.Clock - alert.At);
         if (_outboxes.Count > 0)
         {
-            List<AlertEvent> events = [.. inputs.Events];
-            _episodes.Observe(inputs.Now, inputs.Problems, inputs.IsQuorate);
-            events.AddRange(ReadReports(inputs.Reports));
-            events.AddRange(DeclareProblems(inputs.Clock));
-            foreach (var outbox in _outboxes.Values) Advance(outbox, inputs.Now, events);
+            var events = _incidents.Observe(inputs);
+            _isReportStale |= inputs.Events.Count > 0;
+            _hasNews |= events.Exists(static each => each.Incident is not null);
+            events.AddRange(ReadReports(inputs.Now, inputs.Reports));
+            events.AddRange(Declare(inputs));
+            List<AlertEvent> open = [.. _incidents.Open];
+            foreach (var outbox in _outboxes.Values) Advance(outbox, inputs.Now, events, open);
         }
 
         PublishIfChanged(inputs.Now);
     }
 
-    /// <param name="error">Why the delivery failed, or null if the receiver accepted the events.</param>
-    public void OnDeliveryEnded(TimeSpan now, string receiver, string? error)
+    public void OnDeliveryEnded(TimeSpan now, string receiver, DeliveryResult result)
     {
         if (!_sending.Remove(receiver, out var outbox)) throw new InvalidOperationException($"no delivery to {receiver} is in progress");
-        foreach (var receipt in outbox.Complete(now, error)) _receipts.Enqueue((receipt, now));
-        _hasNews |= error is null;
+        var receipts = outbox.Complete(now, result.Error);
+        foreach (var receipt in receipts) _receipts.Enqueue((receipt, now));
+        _hasNews |= receipts.Count > 0;
+        if (result.RetryAfter <= TimeSpan.Zero) return;
+        outbox.PauseFor(now, result.RetryAfter);
+        _pauses[receiver] = new() { AskedUnixMs = _clock.ToUnixTimeMilliseconds(), LengthMs = (long)result.RetryAfter.TotalMilliseconds };
+        _hasNews = true;
     }
 
-    public void OnTestSucceeded(string receiver) => _outboxes.GetValueOrDefault(receiver)?.ForgetFailure();
+    /// <summary>Returns the events to save for the next daemon.</summary>
+    /// <param name="observed">The events that this node has observed since the last tick.</param>
+    public IEnumerable<WaitingAlert> ListWaiting(IReadOnlyList<AlertEvent> observed)
+    {
+        var admitted = _incidents.Admit(observed);
+        return from outbox in _outboxes from alert in outbox.Value.Waiting.Concat(admitted) select new WaitingAlert(outbox.Key, alert);
+    }
+
+    public void OnTestSucceeded(string receiver) => _outboxes.GetValueOrDefault(receiver)?.Reset();
 
     private void Configure(IReadOnlyList<AlertReceiver> receivers)
     {
@@ -101,11 +123,11 @@ internal sealed class AlertPlanner(AlertSender self, IAlertEffects effects)
             else _hasNews |= _outboxes.TryAdd(receiver.Name, new AlertOutbox(self, receiver));
         }
 
-        if (_hasNews && _outboxes.Count == 0) (_episodes, _peers) = (new ProblemEpisodes(), []);
+        if (_hasNews && _outboxes.Count == 0) (_incidents, _peers) = (new IncidentTracker(), []);
     }
 
     /// <summary>Returns the events that the members have declared. A member's first report lists the past, which yields none.</summary>
-    private List<AlertEvent> ReadReports(IReadOnlyDictionary<NodeId, AlertReport> reports)
+    private List<AlertEvent> ReadReports(TimeSpan now, IReadOnlyDictionary<NodeId, AlertReport> reports)
     {
         var before = _peers;
         _peers = [];
@@ -121,7 +143,9 @@ internal sealed class AlertPlanner(AlertSender self, IAlertEffects effects)
             }
 
             _peers[sender] = new Peer(report, [.. report.Receipts]);
-            var declared = _episodes.Merge(report.Episodes);
+            foreach (var (receiver, pause) in report.Pauses.Where(each => known?.Report.Pauses.Contains(each) != true))
+                _outboxes.GetValueOrDefault(receiver)?.PauseFor(now, TimeSpan.FromMilliseconds(Math.Clamp(pause.LengthMs, 0, int.MaxValue)));
+            var declared = _incidents.Merge(report);
             if (known is not null) events.AddRange(declared);
             _isReportStale = true;
         }
@@ -129,23 +153,30 @@ internal sealed class AlertPlanner(AlertSender self, IAlertEffects effects)
         return events;
     }
 
-    private List<AlertEvent> DeclareProblems(DateTimeOffset clock)
+    /// <summary>The daemon that has run longest declares. During an upgrade, it may not know the episodes that begin with events.</summary>
+    private List<AlertEvent> Declare(AlertInputs inputs)
     {
-        if (AlertSender.Order([self, .. _peers.Keys])[0] != self) return [];
-        var events = _episodes.Declare(clock);
+        var events = _incidents.EndForgotten(inputs);
+        if (IsFirst(static report => report.HasEventEpisodes)) events.AddRange(_incidents.DeclareRecoveries(inputs.Clock));
+        if (IsFirst(static _ => true)) events.AddRange(_incidents.DeclareProblems(inputs.Clock));
         _hasNews |= events.Count > 0;
         return events;
+
+        bool IsFirst(Func<AlertReport, bool> counts) =>
+            AlertSender.Order([self, .. from peer in _peers where counts(peer.Value.Report) select peer.Key])[0] == self;
     }
 
-    private void Advance(AlertOutbox outbox, TimeSpan now, List<AlertEvent> events)
+    private void Advance(AlertOutbox outbox, TimeSpan now, List<AlertEvent> events, List<AlertEvent> allOpen)
     {
         var senders = ListSenders(outbox.Receiver.Name);
         foreach (var alert in events) outbox.Add(now, alert, senders);
         outbox.RemoveDelivered(receipt => _peers.Values.Any(peer => peer.Receipts.Contains(receipt)));
         if (outbox.DropExcess(now) is > 0 and var count) effects.Dropped(outbox.Receiver, count);
-        if (_sending.ContainsKey(outbox.Receiver.Name) || outbox.TakeBatch(now, senders.ToHashSet()) is not { } batch) return;
+        if (now >= outbox.PausedUntil) _isReportStale |= _pauses.Remove(outbox.Receiver.Name);
+        var open = allOpen.FindAll(each => outbox.Receiver.Events.Contains(each.Kind));
+        if (_sending.ContainsKey(outbox.Receiver.Name) || outbox.TakeBatch(now, senders.ToHashSet(), open.Count > 0) is not { } batch) return;
         _sending.Add(outbox.Receiver.Name, outbox);
-        effects.Send(outbox.Receiver, batch);
+        effects.Send(outbox.Receiver, batch, open);
     }
 
     private void PublishIfChanged(TimeSpan now)
@@ -153,11 +184,11 @@ internal sealed class AlertPlanner(AlertSender self, IAlertEffects effects)
         while (_receipts.TryPeek(out var oldest) && (_receipts.Count > ReceiptsMax || now - oldest.At > ReceiptLifetime))
             _isReportStale |= _receipts.TryDequeue(out _);
         if (!_hasNews && !_isReportStale) return;
-        var report = new AlertReport
+        var report = new AlertReport(_incidents.CreateReport())
         {
             StartedUnixMs = self.StartedUnixMs,
             Receivers = { _outboxes.Keys },
-            Episodes = { _episodes.All },
+            Pauses = { _pauses },
             Receipts = { _receipts.Select(static each => each.Receipt) },
         };
         effects.Publish(_outboxes.Count > 0 ? report : null, _hasNews);

@@ -1,6 +1,7 @@
 using Membership.Configuration;
 using Membership.Daemon.Fencing;
 using Membership.Daemon.History;
+using Membership.Failover;
 
 namespace Membership.Daemon.Alerts;
 
@@ -12,7 +13,14 @@ internal static class HistoryAlerts
     {
         { LearnedLate: true } => [],
         { Kind: HistoryEntry.ResourceKind, State: "running", About: [var name, var from, var to] } =>
-            [Create(AlertKinds.ResourceMoved, entry, name, $"{name} moved from {from} to {to}") with { Node = to, From = from }],
+        [
+            CreateMove($"{entry.Id} {name}", entry.At, name, from, to) with
+            {
+                Detail = entry.Reason,
+                HasOutsideCause =
+                    entry.Cause is not (null or StopCodes.Failed or StopCodes.Leader or StopCodes.NodeIneligible or StopCodes.Failback),
+            },
+        ],
         { Kind: "failure", About: [var name, var node] } =>
             [Create(AlertKinds.ResourceFailed, entry, name, entry.Text) with { Node = node }],
         { State: FencingEvent.Off or FencingEvent.ConfirmedOff or FencingEvent.WatchdogReset, About: [var node] } =>
@@ -21,6 +29,9 @@ internal static class HistoryAlerts
             entry.About.Select(node => CreateLoss(entry, node, members)),
         _ => [],
     };
+
+    public static AlertEvent CreateMove(string key, DateTimeOffset at, string name, string from, string to) =>
+        new(AlertKinds.ResourceMoved, key, at, name, $"{name} moved from {from} to {to}") { Node = to, From = from };
 
     private static AlertEvent Create(string kind, HistoryEntry entry, string about, string text) =>
         new(kind, $"{entry.Id} {about}", entry.At, about, text) { Detail = entry.Reason };

@@ -9,28 +9,31 @@ namespace Membership.Daemon.Reconfiguration;
 internal static class ProtocolVersionCheck
 {
     /// <summary>Each function returns the path of the first use of one feature in a file, or null.</summary>
-    private static readonly Func<ClusterConfiguration, string?>[] Features =
+    private static readonly (uint Version, Func<ClusterConfiguration, string?> Find)[] Features =
     [
-        static file => FindKey(file, "grace", static spec => spec.Grace is not null),
-        static file => FindKey(file, "same_node_as", static spec => spec.IsIndependent),
-        static file => FindKey(file, "probes", static spec => spec.RequiredProbes.Any()),
-        static file => FindKey(file, "wait", static spec => spec.IsNotification),
-        static file => file.Alerts.Count > 0 ? "alerts" : null,
+        (ProtocolFeatures.AlertFormats, static file =>
+            file.Alerts.FirstOrDefault(static each => each.IsNewerThanVersion6) is { } receiver ? $"alerts.{receiver.Name}" : null),
+        (ProtocolFeatures.NewSettings, static file => FindKey(file, "grace", static spec => spec.Grace is not null)),
+        (ProtocolFeatures.NewSettings, static file => FindKey(file, "same_node_as", static spec => spec.IsIndependent)),
+        (ProtocolFeatures.NewSettings, static file => FindKey(file, "probes", static spec => spec.RequiredProbes.Any())),
+        (ProtocolFeatures.NewSettings, static file => FindKey(file, "wait", static spec => spec.IsNotification)),
+        (ProtocolFeatures.NewSettings, static file => file.Alerts.Count > 0 ? "alerts" : null),
     ];
 
     /// <summary>Returns true if release 0.1.0 could not read the file.</summary>
-    public static bool NeedsNewerVersion(ClusterConfiguration file) => Features.Any(find => find(file) is not null);
+    public static bool NeedsNewerVersion(ClusterConfiguration file) => Features.Any(feature => feature.Find(file) is not null);
 
     /// <param name="loaded">The file as it was last loaded. A feature that it uses already is not refused.</param>
     public static ConfigurationError? Check(
         ClusterConfiguration file, ClusterConfiguration loaded, QuorumState quorum, Func<NodeId, string> nameOf) =>
-        quorum is { ProtocolVersion: < ProtocolFeatures.NewSettings, NodesBlockingUpgrade.Count: > 0 }
-        && Features.Where(find => find(loaded) is null).Select(find => find(file)).OfType<string>().FirstOrDefault() is { } path
-            ? new ConfigurationError(
-                file.FilePath, 0, 0, path,
-                $"needs cluster protocol version {ProtocolFeatures.NewSettings}. First upgrade or start "
-                + $"{NameListFormatter.Join([.. quorum.NodesBlockingUpgrade.Select(nameOf)])}.")
-            : null;
+        (from feature in Features
+         where quorum.ProtocolVersion < feature.Version && quorum.NodesBlockingUpgrade.Count > 0 && feature.Find(loaded) is null
+         let path = feature.Find(file)
+         where path is not null
+         select new ConfigurationError(
+             file.FilePath, 0, 0, path,
+             $"needs cluster protocol version {feature.Version}. First upgrade or start "
+             + $"{NameListFormatter.Join([.. quorum.NodesBlockingUpgrade.Select(nameOf)])}.")).FirstOrDefault();
 
     private static string? FindKey(ClusterConfiguration file, string key, Func<ResourceSpec, bool> isUsed) =>
         file.Resources.FirstOrDefault(isUsed) is { } spec ? $"resources.{spec.ConfiguredName}.{key}" : null;

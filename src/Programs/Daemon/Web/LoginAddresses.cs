@@ -21,17 +21,28 @@ internal sealed class LoginAddresses(CurrentConfiguration current, NodeConfigura
 
     /// <summary>Lists the page of each node, under the node's name if its address is unknown.</summary>
     public IEnumerable<LoginNode> ListNodes(LoginConfiguration settings) =>
-        current.Value.Nodes.Append(self).DistinctBy(static node => node.Id).Select(node =>
-        {
-            var (endpoint, network) = Resolve(settings, node);
-            var isWildcard = endpoint.Address.Equals(IPAddress.Any) || endpoint.Address.Equals(IPAddress.IPv6Any);
-            var links = current.ResolvedNames.GetAddresses(node);
-            var address = !isWildcard ? endpoint.Address
-                : network is null ? links.FirstOrDefault(each => each.AddressFamily == endpoint.AddressFamily)
-                : null;
-            var authority = address is null ? $"{node.Name}:{endpoint.Port}" : $"{new IPEndPoint(address, endpoint.Port)}";
-            return new LoginNode { Name = node.Name, Url = $"https://{authority}/" };
-        });
+        current.Value.Nodes.Append(self).DistinctBy(static node => node.Id)
+            .Select(node => new LoginNode { Name = node.Name, Url = GetUrl(settings, node) });
+
+    /// <summary>Returns the address of this node's page with logins, or else of its read-only page if other hosts can reach that.</summary>
+    public string? FindOwnPage() => getApi() switch
+    {
+        { Login: { } login } => GetUrl(login, self),
+        { PageDetailLevel: not PageDetailLevel.Nothing, PageEndpoint: { Address: var address } at } when !IPAddress.IsLoopback(address) =>
+            address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any) ? $"http://{self.Name}:{at.Port}/" : $"http://{at}/",
+        _ => null,
+    };
+
+    private string GetUrl(LoginConfiguration settings, NodeConfiguration node)
+    {
+        var (endpoint, network) = Resolve(settings, node);
+        var isWildcard = endpoint.Address.Equals(IPAddress.Any) || endpoint.Address.Equals(IPAddress.IPv6Any);
+        var links = current.ResolvedNames.GetAddresses(node);
+        var address = !isWildcard ? endpoint.Address
+            : network is null ? links.FirstOrDefault(each => each.AddressFamily == endpoint.AddressFamily)
+            : null;
+        return $"https://{(address is null ? $"{node.Name}:{endpoint.Port}" : $"{new IPEndPoint(address, endpoint.Port)}")}/";
+    }
 
     private (IPEndPoint At, IPNetwork? Awaited) Resolve(LoginConfiguration settings, NodeConfiguration node)
     {

@@ -30,6 +30,12 @@ public sealed class AlertConfigurationTests
     [InlineData("{ name: a, mail: root, headers: { X: 1 } }", "alerts[0].headers", "only to url")]
     [InlineData("{ name: a, mail: root, events: [node-gone] }", "alerts[0].events[0]", "not a kind of event")]
     [InlineData("{ name: a, mail: root, timeout: 5m }", "alerts[0].timeout", "above the maximum")]
+    [InlineData("{ name: a, mail: root, format: teams }", "alerts[0].format", "only to url")]
+    [InlineData("{ name: a, url: \"http://h\", format: team }", "alerts[0].format", "Did you mean teams?")]
+    [InlineData("{ name: a, url: \"http://h\", format: pagerduty }", "alerts[0].format", "needs the integration key")]
+    [InlineData($"{{ name: a, url: \"http://h\", routing_key: {Token} }}", "alerts[0].routing_key", "only to format: pagerduty")]
+    [InlineData("{ name: a, url: \"http://h\", ca_file: ca.pem }", "alerts[0].ca_file", "no effect")]
+    [InlineData("{ name: a, url: \"http://h\", format: alertmanager, events: [resource-moved] }", "alerts[0].events[0]", "only incidents")]
     public void Error_names_the_key_and_quotes_no_secret(string receivers, string path, string text)
     {
         var error = Assert.Single(Read(receivers).Errors);
@@ -43,6 +49,7 @@ public sealed class AlertConfigurationTests
     [InlineData($"url: \"https://h/services/{Token}\"")]
     [InlineData($"url: \"https://h/\", headers: {{ X-Routing: {Token} }}")]
     [InlineData($"command: [/bin/page, --token, {Token}]")]
+    [InlineData($"url: \"https://h/\", format: pagerduty, routing_key: {Token}")]
     public void Secret_is_in_no_output_but_its_change_is_a_difference(string target)
     {
         var receiver = $"{{ name: a, {target} }}";
@@ -65,6 +72,14 @@ public sealed class AlertConfigurationTests
         var file = Parse("{ name: a, url: \"${secret_file:a.url}\", headers: { Authorization: \"Bearer ${secret_file:a.secret}\" } }");
 
         Assert.Equal(["a.url", "a.secret"], BundledSecrets.ListNames(file));
+    }
+
+    [Fact]
+    public void Receiver_that_tracks_incidents_gets_every_end()
+    {
+        var file = Parse("{ name: a, url: \"http://h\", format: alertmanager, events: [problem-began] }");
+
+        Assert.Equal([AlertKinds.ProblemBegan, AlertKinds.ProblemEnded, AlertKinds.IncidentEnded], Assert.Single(file.Alerts).Events);
     }
 
     [Theory]
@@ -95,6 +110,11 @@ public sealed class AlertConfigurationTests
         Assert.EndsWith("upgrade or start n2 and n3.", Check(with, mixed)?.Text, StringComparison.Ordinal);
         Assert.Null(Check(without, mixed));
         Assert.Null(Check(with, mixed with { ProtocolVersion = ProtocolVersions.V6 }));
+        Assert.All(
+            (string[])["url: \"http://h\", format: json", "url: \"https://h\", ca_file: ca.pem", "mail: root, events: [incident-ended]"],
+            keys => Assert.Contains(
+                "version 7", Check(Parse($"{{ name: a, {keys} }}"), mixed with { ProtocolVersion = ProtocolVersions.V6 })?.Text,
+                StringComparison.Ordinal));
 
         ConfigurationError? Check(ClusterConfiguration file, QuorumState quorum) =>
             ProtocolVersionCheck.Check(file, without, quorum, static node => $"n{node}");

@@ -26,6 +26,19 @@ public sealed class AlertContentTests
         Assert.Empty(HistoryAlerts.From(move with { About = ["web", "n2"] }));
     }
 
+    [Theory]
+    [InlineData("failed", false)]
+    [InlineData("leader", false)]
+    [InlineData("operator-move", true)]
+    [InlineData("standby", true)]
+    [InlineData("node-lost", true)]
+    public void Move_tells_whether_a_failure_may_have_caused_it(string cause, bool isOutside)
+    {
+        var move = new HistoryEntry(At, HistoryEntry.ResourceKind, "", ["web", "n1", "n2"]) { State = "running", Cause = cause };
+
+        Assert.Equal(isOutside, Assert.Single(HistoryAlerts.From(move)).HasOutsideCause);
+    }
+
     [Fact]
     public void Node_that_left_is_not_lost_and_a_minority_does_not_blame_the_others()
     {
@@ -41,7 +54,7 @@ public sealed class AlertContentTests
     [Fact]
     public void Awkward_text_stays_one_value_in_json()
     {
-        var json = CreateMessage(Awkward).ToJson();
+        var json = JsonFormat.Format(CreateMessage(Awkward));
 
         var message = JsonNode.Parse(json)!;
         Assert.Equal(json.Length - 1, json.IndexOf('\n', StringComparison.Ordinal));
@@ -52,7 +65,7 @@ public sealed class AlertContentTests
     [Fact]
     public void Awkward_text_adds_no_header_and_no_long_line_to_a_mail()
     {
-        var mail = CreateMessage(Awkward + string.Concat(Enumerable.Repeat("😀", 5000))).ToMail(["root"]);
+        var mail = MailFormat.Format(CreateMessage(Awkward + string.Concat(Enumerable.Repeat("😀", 5000))), ["root"]);
 
         var lines = mail.Split('\n');
         Assert.Equal(

@@ -63,6 +63,32 @@ public sealed class AlertRestartTests : IDisposable
         Assert.Empty(file.Take());
     }
 
+    [Fact]
+    public async Task Open_incidents_are_stored_until_they_end()
+    {
+        var file = new OpenIncidentsFile(_directory.FullName, Assert.Fail);
+        var open = new V1.AlertReport { Episodes = { new V1.ProblemEpisode { Problem = "disk-low:n3", BeganUnixMs = 1 } } };
+
+        file.Update(open);
+        await file.Writing;
+        Assert.Equal(open, new OpenIncidentsFile(_directory.FullName, Assert.Fail).Read());
+        file.Update(new());
+        await file.Writing;
+
+        Assert.Empty(_directory.GetFiles());
+    }
+
+    [Fact]
+    public void Damaged_file_of_open_incidents_is_reported()
+    {
+        List<string> errors = [];
+        File.WriteAllBytes(Path.Join(_directory.FullName, OpenIncidentsFile.Name), [0xff]);
+
+        Assert.Empty(new OpenIncidentsFile(_directory.FullName, errors.Add).Read().Episodes);
+
+        Assert.Single(errors);
+    }
+
     [Theory]
     [InlineData("")]
     [InlineData("""[{"receiver":"ops"}]""")]

@@ -112,6 +112,21 @@ public sealed class AlertSendingTests
         Assert.NotEmpty(cluster[1].Planner.Failures);
     }
 
+    [Theory]
+    [InlineData(200, 200)]
+    [InlineData(86_400, 600)]
+    public void All_members_honour_the_pause_that_a_receiver_asks_for(int askedSeconds, int seconds)
+    {
+        foreach (var node in (int[])[1, 2, 3]) _cluster[node].Receivers = [AlertCluster.Ops with { RetryFor = TimeSpan.FromHours(1) }];
+        (_cluster.Answer, _cluster.RetryAfter) = ((_, _) => _cluster.Attempts.Count > 0, TimeSpan.FromSeconds(askedSeconds));
+        _cluster.Observe("a");
+
+        _cluster.Run(seconds: 1000);
+
+        Assert.Equal([false, true], _cluster.Attempts.Select(static attempt => attempt.IsAccepted));
+        Assert.InRange(_cluster.Attempts[1].Second - _cluster.Attempts[0].Second, seconds, seconds + 2);
+    }
+
     [Fact]
     public void Flood_keeps_the_newest_events_and_is_split_into_messages()
     {

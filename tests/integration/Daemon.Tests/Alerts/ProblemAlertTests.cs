@@ -1,4 +1,5 @@
 using Membership.Daemon.Alerts;
+using Membership.Text;
 using Membership.V1;
 
 namespace Membership.Daemon.Tests.Alerts;
@@ -6,8 +7,8 @@ namespace Membership.Daemon.Tests.Alerts;
 /// <summary>Tests when a problem begins and ends for the receivers of alerts.</summary>
 public sealed class ProblemAlertTests
 {
-    private const string Began = "problem disk-low:n3 (warning)";
-    private const string Ended = "problem disk-low:n3 has ended";
+    private const string Began = "the disk of n3 is almost full (warning)";
+    private const string Ended = "resolved: the disk of n3 is almost full";
 
     private readonly AlertCluster _cluster = new(1, 2, 3);
     private readonly Problem _problem = new() { Id = "disk-low:n3", Level = ProblemLevel.Warning, Text = "The disk is almost full." };
@@ -51,7 +52,7 @@ public sealed class ProblemAlertTests
             _cluster.Run(seconds: 60);
         }
 
-        Assert.Equal([$"n1: {Began}", "n1: problem disk-low:n3 (critical)"], _cluster.Delivered);
+        Assert.Equal([$"n1: {Began}", "n1: the disk of n3 is almost full (critical)"], _cluster.Delivered);
     }
 
     [Fact]
@@ -139,6 +140,19 @@ public sealed class ProblemAlertTests
 
         Assert.NotEmpty(_cluster.Attempts);
         Assert.Empty(_cluster[1].Planner.Failures);
+    }
+
+    [Fact]
+    public void Every_kind_that_can_be_announced_has_a_title_without_placeholders()
+    {
+        var kinds = ProblemKind.All.Where(static kind => kind.Levels.Any(static level => level != ProblemSeverity.Note));
+
+        Assert.All(kinds, static kind => Assert.All((string[])["db", "db:n2"], subject =>
+            Assert.Matches(@"\A(?!problem )[A-Za-z0-9 ,()]+ \(warning\)\z", Describe(kind.FormatId(subject)))));
+        Assert.Equal("the copy of db on n2 has failed (warning)", Describe("copy-failed:db@n2"));
+        Assert.Equal("problem of-a-newer-release:db (warning)", Describe("of-a-newer-release:db"));
+
+        static string Describe(string id) => ProblemEvents.Create(new ProblemEpisode { Problem = id }, null, IncidentFacts.None).Text;
     }
 
     private IEnumerable<string> ListIds() =>

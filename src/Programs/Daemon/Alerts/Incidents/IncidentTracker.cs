@@ -1,0 +1,88 @@
+using Membership.V1;
+
+namespace Membership.Daemon.Alerts;
+
+/// <summary>Joins the two kinds of episodes into incidents, and yields the events for the receivers. Deterministic.</summary>
+internal sealed class IncidentTracker
+{
+    /// <summary>The longest time that one observation counts for. Nothing is known about a pause of this process.</summary>
+    private static readonly TimeSpan StepMax = TimeSpan.FromSeconds(5);
+
+    /// <summary>How long after its start a daemon with quorum knows which incidents still exist.</summary>
+    private static readonly TimeSpan StartTime = ProblemEpisodes.SettleTime * 2;
+
+    private readonly ProblemEpisodes _problems = new();
+    private readonly EventEpisodes _events = new();
+    private readonly List<ProblemEpisode> _storedProblems = [];
+    private readonly List<EventEpisode> _storedEvents = [];
+    private TimeSpan? _observedAt;
+    private TimeSpan _quorateFor;
+
+    /// <summary>The events that describe the open incidents as they are now.</summary>
+    public IEnumerable<AlertEvent> Open => _events.LatestEvents.Concat(_problems.Open.Select(_problems.CreateEvent));
+
+    /// <summary>Advances the timers, and returns those of the observed events that the receivers get.</summary>
+    public List<AlertEvent> Observe(AlertInputs inputs)
+    {
+        var step = TimeSpan.FromTicks(Math.Min((inputs.Now - (_observedAt ?? inputs.Now)).Ticks, StepMax.Ticks));
+        (_observedAt, _quorateFor) = (inputs.Now, _quorateFor + (inputs.IsQuorate ? step : TimeSpan.Zero));
+        _storedProblems.AddRange(inputs.Stored?.Episodes ?? []);
+        _storedEvents.AddRange(inputs.Stored?.EventEpisodes ?? []);
+        _problems.Observe(step, inputs);
+        _events.Observe(step, inputs);
+        return Admit(inputs.Events);
+    }
+
+    public List<AlertEvent> Admit(IReadOnlyList<AlertEvent> observed) => [.. observed.Select(_events.Admit).OfType<AlertEvent>()];
+
+    /// <summary>Adopts a member's declarations, and returns the events for those that are new.</summary>
+    public List<AlertEvent> Merge(AlertReport report) => [.. _events.Merge(report.EventEpisodes), .. _problems.Merge(report.Episodes)];
+
+    /// <summary>Ends the episodes that began with an event. Call it first, so that the problems of an incident end with them.</summary>
+    public List<AlertEvent> DeclareRecoveries(DateTimeOffset clock) => _events.Declare(
+        clock, _problems.ListUnsettled(),
+        _problems.Open.Where(static each => each.Level == ProblemLevel.Critical).Select(static each => each.Incident).ToHashSet());
+
+    public List<AlertEvent> DeclareProblems(DateTimeOffset clock) => _problems.Declare(clock, _events.OpenIncidents);
+
+    /// <summary>Ends the stored episodes that no member remembers, as after a power failure, unless their incident has begun anew.</summary>
+    public List<AlertEvent> EndForgotten(AlertInputs inputs)
+    {
+        if (_quorateFor < StartTime || !inputs.IsQuorate || _storedProblems.Count + _storedEvents.Count == 0) return [];
+        var (open, unsettled, now) = (Open.Select(static each => each.Incident).ToHashSet(), _problems.ListUnsettled(), inputs.Clock);
+        unsettled.UnionWith(inputs.Facts.Absent.Select(Incident.OfNode));
+        _storedEvents.RemoveAll(each => open.Contains(each.Incident) || _events.HasEnded(each));
+        _storedProblems.RemoveAll(each => open.Contains(each.Incident)
+            || _problems.All.Any(known => (known.Problem, known.BeganUnixMs) == (each.Problem, each.BeganUnixMs)));
+        List<AlertEvent> events = [];
+        foreach (var episode in _storedEvents.FindAll(each => !unsettled.Contains(each.Incident)))
+        {
+            _events.Merge([episode]);
+            events.AddRange(_events.Merge([new EventEpisode(episode) { EndedUnixMs = now.ToUnixTimeMilliseconds() }]));
+        }
+
+        foreach (var episode in _storedProblems.FindAll(each => !unsettled.Contains(each.Incident)))
+        {
+            _problems.Merge([episode]);
+            events.AddRange(_problems.Merge([new ProblemEpisode(episode) { EndedUnixMs = now.ToUnixTimeMilliseconds() }]));
+        }
+
+        _storedEvents.RemoveAll(each => !unsettled.Contains(each.Incident));
+        _storedProblems.RemoveAll(each => !unsettled.Contains(each.Incident));
+        return events;
+    }
+
+    /// <summary>Returns this node's knowledge, for the other members.</summary>
+    public AlertReport CreateReport() => new() { Episodes = { _problems.All }, EventEpisodes = { _events.All }, HasEventEpisodes = true };
+
+    /// <summary>Returns the episodes whose end the next daemon may have to report.</summary>
+    public AlertReport ListUnended() => new()
+    {
+        Episodes = { _problems.Open.Concat(_storedProblems).DistinctBy(static each => (each.Problem, each.BeganUnixMs)) },
+        EventEpisodes =
+        {
+            _events.Open.Concat(_storedEvents).DistinctBy(static each => each.Incident)
+                .Select(static each => new EventEpisode { Incident = each.Incident, Key = each.Key, BeganUnixMs = each.BeganUnixMs }),
+        },
+    };
+}

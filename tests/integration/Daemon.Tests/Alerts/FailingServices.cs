@@ -1,0 +1,72 @@
+using Membership.Configuration;
+using Membership.Daemon.Alerts;
+using Membership.V1;
+
+namespace Membership.Daemon.Tests.Alerts;
+
+/// <summary>Plays the events, states and problems of services that fail. The service job runs with job-ip, and db runs alone.</summary>
+internal sealed class FailingServices
+{
+    private readonly AlertCluster _cluster;
+    private readonly Dictionary<string, ServiceFacts> _services = new()
+    {
+        ["job"] = new("job-ip", "n1", IsRunning: true),
+        ["job-ip"] = new("job-ip", "n1", IsRunning: true),
+        ["db"] = new("db", "n1", IsRunning: true),
+    };
+
+    private int _eventCount;
+
+    public FailingServices(AlertCluster cluster)
+    {
+        _cluster = cluster;
+        cluster.Facts = new IncidentFacts(_services) { Members = ["n1", "n2", "n3"] };
+    }
+
+    public string Node => _services["job"].Owner!;
+
+    public void Fail(string name = "job") => _cluster.Observe(
+        new AlertEvent(AlertKinds.ResourceFailed, $"{++_eventCount}", default, name, $"{name} failed on {_services[name].Owner}"));
+
+    public void Move(string to, bool hasOutsideCause = false, string? orderedTo = null)
+    {
+        foreach (var name in (string[])["job-ip", "job"])
+        {
+            var move = HistoryAlerts.CreateMove($"{++_eventCount}", default, name, _services[name].Owner!, to);
+            _services[name] = _services[name] with { Owner = to, MovedTo = orderedTo ?? _services[name].MovedTo };
+            _cluster.Observe(move with { HasOutsideCause = hasOutsideCause });
+        }
+    }
+
+    public void SetRunning(bool isRunning) => _services["job"] = _services["job"] with { IsRunning = isRunning };
+
+    /// <summary>Replaces the problems. An outage of job also affects job-ip.</summary>
+    public void List(string? kind, ProblemLevel level = ProblemLevel.Warning)
+    {
+        _cluster.Problems.Clear();
+        if (kind is not null) _cluster.Problems.Add(new Problem { Id = $"{kind}:job", Level = level });
+        if (kind == "resource-down") _cluster.Problems.Add(new Problem { Id = $"{kind}:job-ip", Level = level, ShownWith = $"{kind}:job" });
+    }
+
+    /// <summary>Crashes four times on each node, and then stays down for a growing pause. Ends with the service running.</summary>
+    public void Crash(int runSeconds, int forSeconds)
+    {
+        for (var (elapsed, count, pause) = (0, 1, 2); elapsed < forSeconds; count++)
+        {
+            Fail();
+            if (count % 12 == 0)
+            {
+                SetRunning(false);
+                List("resource-down", ProblemLevel.Critical);
+                _cluster.Run(pause);
+                (elapsed, pause) = (elapsed + pause, Math.Min(pause * 2, 60));
+                SetRunning(true);
+            }
+
+            if (count >= 3) List("resource-failures");
+            if (count % 4 == 0) Move($"n{(count / 4 % 3) + 1}");
+            _cluster.Run(runSeconds);
+            elapsed += runSeconds;
+        }
+    }
+}
