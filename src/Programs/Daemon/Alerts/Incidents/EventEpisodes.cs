@@ -75,12 +75,8 @@ internal sealed class EventEpisodes
                 _ended.Enqueue(episode);
                 if (own?.Record.Key == episode.Key && _open.Remove(episode.Incident)) events.AddRange(CreateEnd(episode));
             }
-            // Members that were apart may have opened the same incident with different events.
-            else if (own is null ? _open.Count < ProblemEpisodes.OpenMax : string.CompareOrdinal(episode.Key, own.Record.Key) < 0)
-            {
-                if (own is not null) own.Record.Key = episode.Key;
-                else _open[episode.Incident] = new OpenEpisode(episode.Clone(), Restate(episode));
-            }
+            else if (own is not null) own.Adopt(episode);
+            else if (_open.Count < ProblemEpisodes.OpenMax) _open[episode.Incident] = new OpenEpisode(episode.Clone(), Restate(episode));
         }
 
         while (_ended.Count > ProblemEpisodes.EndedMax) _ended.Dequeue();
@@ -140,16 +136,14 @@ internal sealed class EventEpisodes
     {
         if (!_open.TryGetValue(Update(failure).Incident ?? "", out var open)) return failure;
         var record = open.Record;
-        if (record.Key == failure.Key)
+        if (record.LastFailureKey != failure.Key)   // another member's report may have come first
         {
-            record.FailureCount = Math.Max(record.FailureCount, 1);   // another member's report may have come first
-            return failure;
+            (record.FailureCount, record.LastFailureKey) = (record.FailureCount + 1, failure.Key);
+            record.LongestRunMs = Math.Max(record.LongestRunMs, (long)open.RunFor.TotalMilliseconds);
         }
 
-        (record.FailureCount, record.LongestRunMs) =
-            (record.FailureCount + 1, Math.Max(record.LongestRunMs, (long)open.RunFor.TotalMilliseconds));
         open.RunFor = TimeSpan.Zero;
-        return null;
+        return record.Key == failure.Key ? failure : null;
     }
 
     /// <summary>While a member of its group is failing, a service's first move is sent, and those that have another cause.</summary>
@@ -194,7 +188,7 @@ internal sealed class EventEpisodes
 
     private sealed class OpenEpisode(EventEpisode record, AlertEvent latest)
     {
-        public EventEpisode Record { get; } = record;
+        public EventEpisode Record { get; private set; } = record;
 
         public AlertEvent Latest { get; set; } = latest;
 
@@ -206,5 +200,13 @@ internal sealed class EventEpisodes
 
         /// <summary>How long it has not run, without a break.</summary>
         public TimeSpan StoppedFor { get; set; }
+
+        /// <summary>Members that were apart may have opened the incident with different events, and one may have seen more.</summary>
+        public void Adopt(EventEpisode other)
+        {
+            var key = string.CompareOrdinal(other.Key, Record.Key) < 0 ? other.Key : Record.Key;
+            if (other.FailureCount > Record.FailureCount) Record = other.Clone();
+            Record.Key = key;
+        }
     }
 }
