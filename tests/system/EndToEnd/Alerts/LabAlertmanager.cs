@@ -15,8 +15,8 @@ internal sealed class LabAlertmanager
     public LabAlertmanager(DebianLab lab)
     {
         _lab = lab;
-        var program = Path.Join(PackagedHost.GetSetDirectory("alertmanager"), "usr/bin/prometheus-alertmanager");
-        Xunit.Assert.True(File.Exists(program), "run tests/system/unpack-packages.sh alertmanager");
+        var package = PackagedHost.GetSetDirectory("alertmanager");
+        Xunit.Assert.True(Directory.Exists(package), "run tests/system/unpack-packages.sh alertmanager");
         lab.Run(DebianLab.Client, $$"""
             cd {{lab.SharedDirectory}}
             openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=monitor -addext subjectAltName=IP:10.0.0.201 \
@@ -24,8 +24,9 @@ internal sealed class LabAlertmanager
             chmod 644 monitor.pem
             echo '{ tls_server_config: { cert_file: monitor.pem, key_file: monitor.key } }' >monitor-web.yaml
             echo '{ route: { receiver: none }, receivers: [{ name: none }] }' >monitor.yaml
-            setsid {{program}} --config.file=monitor.yaml --web.config.file=monitor-web.yaml --storage.path=monitor-data \
-                --web.listen-address=10.0.0.201:9093 --cluster.listen-address= </dev/null >monitor.log 2>&1 &
+            setsid unshare --mount sh -c 'mount -t overlay overlay -o lowerdir={{package}}/usr:/usr /usr &&
+                exec prometheus-alertmanager --config.file=monitor.yaml --web.config.file=monitor-web.yaml --storage.path=monitor-data \
+                    --web.listen-address=10.0.0.201:9093 --cluster.listen-address=' </dev/null >monitor.log 2>&1 &
             """);
     }
 
