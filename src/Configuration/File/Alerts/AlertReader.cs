@@ -108,7 +108,8 @@ internal sealed partial class AlertReader(string directory)
             return null;
         }
 
-        if (format != AlertFormat.PagerDuty) map.AddError("routing_key", "applies only to format: pagerduty. Add that, or delete the line.");
+        if (format != AlertFormat.PagerDuty)
+            map.AddError("routing_key", "applies only to format: pagerduty. Add that, or delete the line.");
         if (map.ReadString("routing_key", "the integration key", Remedy) is not { } key) return null;
         if (key.Length == 0) map.AddError("routing_key", $"is empty, but must be the integration key. {Remedy}");
         return ResolveSecrets(key);

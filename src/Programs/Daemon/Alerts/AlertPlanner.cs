@@ -144,7 +144,11 @@ internal sealed class AlertPlanner(AlertSender self, IAlertEffects effects)
 
             _peers[sender] = new Peer(report, [.. report.Receipts]);
             foreach (var (receiver, pause) in report.Pauses.Where(each => known?.Report.Pauses.Contains(each) != true))
-                _outboxes.GetValueOrDefault(receiver)?.PauseFor(now, TimeSpan.FromMilliseconds(Math.Clamp(pause.LengthMs, 0, int.MaxValue)));
+            {
+                var length = TimeSpan.FromMilliseconds(Math.Clamp(pause.LengthMs, 0, int.MaxValue));
+                _outboxes.GetValueOrDefault(receiver)?.PauseFor(now, length);
+            }
+
             var declared = _incidents.Merge(report);
             if (known is not null) events.AddRange(declared);
             _isReportStale = true;
@@ -173,8 +177,9 @@ internal sealed class AlertPlanner(AlertSender self, IAlertEffects effects)
         outbox.RemoveDelivered(receipt => _peers.Values.Any(peer => peer.Receipts.Contains(receipt)));
         if (outbox.DropExcess(now) is > 0 and var count) effects.Dropped(outbox.Receiver, count);
         if (now >= outbox.PausedUntil) _isReportStale |= _pauses.Remove(outbox.Receiver.Name);
+        if (_sending.ContainsKey(outbox.Receiver.Name)) return;
         var open = allOpen.FindAll(each => outbox.Receiver.Events.Contains(each.Kind));
-        if (_sending.ContainsKey(outbox.Receiver.Name) || outbox.TakeBatch(now, senders.ToHashSet(), open.Count > 0) is not { } batch) return;
+        if (outbox.TakeBatch(now, senders.ToHashSet(), open.Count > 0) is not { } batch) return;
         _sending.Add(outbox.Receiver.Name, outbox);
         effects.Send(outbox.Receiver, batch, open);
     }

@@ -11,8 +11,11 @@ public sealed class AlertFormatTests
     private const string Awkward = "\"}] [pay](https://other.example) <at>all</at> {{DATE(2001-01-01T00:00:00Z)}}";
     private const string Page = "https://10.0.0.1:7443/";
 
-    private static readonly AlertEvent Failure =
-        new(AlertKinds.ResourceFailed, "1", DateTimeOffset.UnixEpoch, "job", "job failed on n1") { Incident = "service:job", Detail = Awkward };
+    private static readonly AlertEvent Failure = new(AlertKinds.ResourceFailed, "1", DateTimeOffset.UnixEpoch, "job", "job failed on n1")
+    {
+        Incident = "service:job",
+        Detail = Awkward,
+    };
 
     private static readonly AlertEvent End = Failure with { Kind = AlertKinds.IncidentEnded, Text = "job has recovered on n1" };
 
@@ -43,7 +46,7 @@ public sealed class AlertFormatTests
     {
         var loss = Failure with { Kind = AlertKinds.NodeLost, About = "n2", Incident = "node:n2" };
 
-        var alerts = JsonNode.Parse(AlertmanagerFormat.Format(new AlertMessage("web", "n1", IsQuorate: false, []) { Open = [Failure, loss] }));
+        var alerts = JsonNode.Parse(AlertmanagerFormat.Format(CreateMessage() with { IsQuorate = false, Open = [Failure, loss] }));
 
         Assert.Equal("node:n2", (string?)Assert.Single(alerts!.AsArray())!["labels"]!["incident"]);
     }
@@ -84,7 +87,8 @@ public sealed class AlertFormatTests
         var (alert, trigger) = (JsonNode.Parse(AlertmanagerFormat.Format(message))![0]!, Assert.Single(ToPagerDuty(message)));
         var card = JsonNode.Parse(TeamsFormat.Format(message))!["attachments"]![0]!["content"]!;
 
-        Assert.Equal((Awkward, Awkward), ($"{alert["annotations"]!["description"]}", $"{trigger["payload"]!["custom_details"]!["detail"]}"));
+        Assert.Equal(Awkward, (string?)alert["annotations"]!["description"]);
+        Assert.Equal(Awkward, (string?)trigger["payload"]!["custom_details"]!["detail"]);
         Assert.All(card["body"]!.AsArray(), static block => Assert.Equal("TextRun", (string?)block!["inlines"]![0]!["type"]));
         Assert.Equal(Awkward.Replace("{{", "{\u200b{", StringComparison.Ordinal), (string?)card["body"]![2]!["inlines"]![0]!["text"]);
         JsonNode?[] links =

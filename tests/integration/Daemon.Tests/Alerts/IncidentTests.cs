@@ -206,7 +206,7 @@ public sealed class IncidentTests
     [Fact]
     public void Every_member_repeats_an_open_incident_to_alertmanager_each_minute()
     {
-        var target = new AlertTarget.Webhook("http://monitor.example", new Dictionary<string, string>()) { Format = AlertFormat.Alertmanager };
+        var target = new AlertTarget.Webhook("http://monitor", new Dictionary<string, string>()) { Format = AlertFormat.Alertmanager };
         foreach (var node in (int[])[1, 2, 3]) _cluster[node].Receivers = [AlertCluster.Ops with { Target = target }];
         _services.Fail();
 

@@ -35,9 +35,11 @@ internal sealed class LabAlertmanager
         $"Alertmanager has only [{string.Join(", ", incidents)}]", limit, () => ListFiring().SequenceEqual(incidents),
         () => string.Join(", ", ListFiring()));
 
+    private string ReadAlerts() => _lab.Run(DebianLab.Client, $"curl -sSf --cacert {_lab.SharedDirectory}/monitor.pem {Url}");
+
     private List<string> ListFiring() =>
     [
-        .. from alert in JsonNode.Parse(_lab.Run(DebianLab.Client, $"curl -sSf --cacert {_lab.SharedDirectory}/monitor.pem {Url}"))!.AsArray()
+        .. from alert in JsonNode.Parse(ReadAlerts())!.AsArray()
            where $"{alert["labels"]!["alertname"]}" == "MembershipIncident"
            let incident = $"{alert["labels"]!["incident"]} {alert["labels"]!["severity"]}"
            orderby incident

@@ -124,9 +124,9 @@ internal sealed class EventEpisodes
         if (_open.TryGetValue(incident, out var open)) (open.Latest, open.CalmFor) = (alert, TimeSpan.Zero);
         else if (_open.Count < ProblemEpisodes.OpenMax)
         {
-            var began = alert.At.ToUnixTimeMilliseconds();
-            _open[incident] = new OpenEpisode(
-                new EventEpisode { Incident = incident, Kind = alert.Kind, Key = alert.Key, Text = alert.Text, BeganUnixMs = began }, alert);
+            var record = new EventEpisode { Incident = incident, Kind = alert.Kind, Key = alert.Key, Text = alert.Text };
+            record.BeganUnixMs = alert.At.ToUnixTimeMilliseconds();
+            _open[incident] = new OpenEpisode(record, alert);
         }
 
         return alert;

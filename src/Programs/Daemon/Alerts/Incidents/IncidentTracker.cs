@@ -45,7 +45,7 @@ internal sealed class IncidentTracker
 
     public List<AlertEvent> DeclareProblems(DateTimeOffset clock) => _problems.Declare(clock, _events.OpenIncidents);
 
-    /// <summary>Ends the stored episodes that no member remembers, as after a power failure, unless their incident has begun anew.</summary>
+    /// <summary>Ends the stored episodes that no member remembers, as after a power failure, unless they have begun again.</summary>
     public List<AlertEvent> EndForgotten(AlertInputs inputs)
     {
         if (_quorateFor < StartTime || !inputs.IsQuorate || _storedProblems.Count + _storedEvents.Count == 0) return [];
