@@ -32,6 +32,18 @@ public sealed class ExplanationTests
     }
 
     [Fact]
+    public void Reason_of_a_placement_is_in_the_past_because_it_outlasts_the_facts()
+    {
+        var cluster = FailoverTestCluster.CreateFormed(3, "web");
+        cluster.FormViews([2, 3]);
+        cluster.RunForSeconds(10);
+        cluster.FormViews([1, 2, 3]);
+        cluster.RunForSeconds(10);
+
+        Assert.Equal("when it was placed, node 2 had the fewest resources", cluster.StatusOf("web").Reason.ToString());
+    }
+
+    [Fact]
     public void Every_obstacle_has_its_own_code_and_names_its_node()
     {
         var obstacles = Enum.GetValues<ObstacleKind>()

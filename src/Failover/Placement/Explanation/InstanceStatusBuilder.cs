@@ -91,7 +91,9 @@ internal sealed class InstanceStatusBuilder(
         if (Succession.IsChangingName(catalog, entry)) return Finding.Running(node, StopSentences.DescribeRename(catalog, entry));
         if (catalog.Activity.Disks.GetAwaitedDisks(Nodes, quorum, entry.Activity, grant) is { Count: > 0 } disks)
             return new Finding(ResourceState.Starting, node, WaitSentences.DescribeDiskWait(disks), outlooks.ForDisks(disks));
-        var reason = PlacementSentences.Describe(entry.Instance, entry.Wish);
+        var reason = entry.Wish.Target == node
+            ? PlacementSentences.DescribeEarlierChoice(entry.Instance, entry.Wish)
+            : PlacementSentences.Describe(entry.Instance, entry.Wish);
         var placed = grant.IsStopping ? new Finding(ResourceState.Stopping, node, reason, outlooks.ForStop(entry, grant))
             : entry.IsRunning ? Finding.Running(node, reason)
             : new Finding(ResourceState.Starting, node, reason, outlooks.ForStart(entry, grant));

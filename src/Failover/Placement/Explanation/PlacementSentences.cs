@@ -46,6 +46,20 @@ internal static class PlacementSentences
         };
     }
 
+    /// <summary>Describes why an instance got the node that it has. It keeps that cause, although the other nodes change.</summary>
+    public static CodedSentence DescribeEarlierChoice(Instance instance, Wish wish)
+    {
+        var (sentence, node) = (Describe(instance, wish), wish.Target);
+        return sentence.Code switch
+        {
+            ReasonCodes.Preferred =>
+                sentence with { Text = $"when it was placed, node {node} was the first preferred node that could run it" },
+            ReasonCodes.OnlyCandidate => sentence with { Text = $"when it was placed, node {node} was the only one that could run it" },
+            ReasonCodes.LeastLoaded => sentence with { Text = $"when it was placed, node {node} had the fewest resources" },
+            _ => sentence,
+        };
+    }
+
     public static NodeText Describe(in Obstacle obstacle)
     {
         var (node, resource, detail) = (obstacle.Node, obstacle.Resource, obstacle.Detail as string);
