@@ -63,6 +63,7 @@ internal sealed class DaemonModules
         var edits = new LocalEdits(parts.ConfigurationSource, store, reload);
         var logins = new LoginSessionsFile(node.StateDirectory, parts.Access.AccessControl.Logins, node.Counters.RecordDiskError);
         logins.Restore();
+        parts.Access.AccessControl.Logins.RevokeIfDisabled(Self.Name);
         parts.Access.AccessControl.Logins.ShareThrough(parts.Reports);
         parts.Reports.Exchanged += logins.SaveIfChanged;
         var disk = DiskProbe.Create(node.StateDirectory, node.Counters.RecordDiskError);

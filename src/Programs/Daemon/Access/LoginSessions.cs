@@ -32,8 +32,15 @@ internal sealed class LoginSessions(TimeProvider time)
     /// <summary>Raised after a session was opened or revoked on this node.</summary>
     public event Action? Changed;
 
-    /// <summary>The present settings. While they are null, no session is valid.</summary>
-    public LoginConfiguration? Settings { get => _settings; set => _settings = value; }
+    /// <summary>The present settings. While they are null, no session is valid. Removing them revokes all sessions and links.</summary>
+    public LoginConfiguration? Settings
+    {
+        get => _settings;
+        set
+        {
+            if (Interlocked.Exchange(ref _settings, value) is not null && value is null) Revoke(static _ => true);
+        }
+    }
 
     /// <summary>Merges the reports that have arrived, and returns true if every member has reported in the present view.</summary>
     public Func<bool> CollectReports { get; set; } = static () => true;
@@ -142,6 +149,15 @@ internal sealed class LoginSessions(TimeProvider time)
                     _sessions[session.Digest] = session;
             }
         }
+    }
+
+    /// <summary>
+    /// Revokes the sessions that this node has opened, if the settings were removed while its daemon was stopped. The other sessions prove
+    /// nothing, because a node that never had the settings stores them too.
+    /// </summary>
+    public void RevokeIfDisabled(string localNode)
+    {
+        if (Settings is null) Revoke(session => session.Node == localNode);
     }
 
     private static bool HasRoom(List<LoginSession> present, LoginSession added) =>

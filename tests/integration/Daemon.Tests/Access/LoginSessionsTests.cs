@@ -31,6 +31,36 @@ public sealed class LoginSessionsTests
     }
 
     [Fact]
+    public void Sessions_and_links_stay_revoked_when_the_settings_are_removed_and_added_again()
+    {
+        var (node, absent) = (CreateNode(), CreateNode());
+        var (token, link) = (LogIn(node, Root), CreateLink(node, Alice));
+        absent.Merge(node.All);
+
+        node.Settings = null;
+        node.Settings = Settings;
+        node.Merge(absent.All);
+
+        Assert.Null(node.Authenticate(token).Session);
+        Assert.Null(node.Redeem(link));
+    }
+
+    [Theory]
+    [InlineData("n1", false)]
+    [InlineData("n2", true)]
+    public void Daemon_that_starts_without_the_settings_revokes_only_the_sessions_that_it_opened(string name, bool staysOpen)
+    {
+        var (earlier, restarted) = (CreateNode(), new LoginSessions(_time) { Settings = null });
+        var token = LogIn(earlier, new LoginSession(Root) { Node = "n1" });
+
+        restarted.Merge(earlier.All);
+        restarted.RevokeIfDisabled(name);
+        restarted.Settings = Settings;
+
+        Assert.Equal(staysOpen, restarted.Authenticate(token).Session is not null);
+    }
+
+    [Fact]
     public void Session_follows_the_settings_and_expires()
     {
         var node = CreateNode();
@@ -39,9 +69,6 @@ public sealed class LoginSessionsTests
         Assert.True(node.Authenticate(token).Session?.MayConfigure);
         node.Settings = Settings with { AllowsConfiguring = false };
         Assert.False(node.Authenticate(token).Session?.MayConfigure);
-        node.Settings = null;
-        Assert.Null(node.Authenticate(token).Session);
-        node.Settings = Settings;
         _time.Advance(Settings.SessionLifetime);
         Assert.Null(node.Authenticate(token).Session);
         Assert.Empty(node.All);
