@@ -138,6 +138,11 @@ public interface INodeObserver
     {
     }
 
+    /// <summary>Delivers a payload that a member, possibly this one, passed to <see cref="MembershipNode.SendToHosts"/>.</summary>
+    void HostMessageReceived(NodeId from, ReadOnlySpan<byte> message)
+    {
+    }
+
     /// <summary>Delivers a member's request that all daemons stop. The host must stop in order.</summary>
     void ClusterStopRequested(NodeId from)
     {

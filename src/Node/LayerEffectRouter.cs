@@ -167,6 +167,8 @@ internal sealed class LayerEffectRouter(
 
     public void SubmitExpulsion(Expulsion expulsion) => EnqueueControlMessage(RingServiceId.Expulsions, expulsion.ToBytes());
 
+    public void SubmitHostMessage(ReadOnlySpan<byte> payload) => EnqueueControlMessage(RingServiceId.HostMessages, payload);
+
     public void SubmitClusterStop() => EnqueueControlMessage(RingServiceId.ClusterStop, [0]);
 
     public void SubmitCheckpointMessage(ReadOnlySpan<byte> payload, DeliveryLevel level) =>
@@ -351,6 +353,7 @@ internal sealed class LayerEffectRouter(
                 quorum.OnMessage(_now, delivery, payload, this);
                 break;
             case RingServiceId.ProblemReports: _host.Observer.ProblemReportReceived(delivery.Sender, payload); break;
+            case RingServiceId.HostMessages: _host.Observer.HostMessageReceived(delivery.Sender, payload); break;
             case RingServiceId.ClusterStop:
                 ClusterStopMembers = totem.View?.Members ?? [];
                 _host.Observer.ClusterStopRequested(delivery.Sender);

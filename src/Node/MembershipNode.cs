@@ -415,6 +415,19 @@ public sealed partial class MembershipNode : IDisposable
         return true;
     }
 
+    /// <summary>Broadcasts a message to every member's <see cref="INodeObserver.HostMessageReceived"/>. It is not sent again.</summary>
+    /// <returns>False while the ring is forming, and while an older member would mistake the message for that of a client.</returns>
+    public bool SendToHosts(Instant now, ReadOnlySpan<byte> payload, INodeEffects effects)
+    {
+        if (_totem.State != TotemState.Operational) return false;
+        if (_quorum.State is not { IsSynchronizing: false, OutdatedMembers.Count: 0, RefusedMembers.Count: 0 }) return false;
+        if (_quorum.State.ProtocolVersion < ProtocolFeatures.HostMessages) return false;
+        BeginInput(now, effects);
+        _wiring.SubmitHostMessage(payload);
+        EndInput();
+        return true;
+    }
+
     /// <summary>Broadcasts an expulsion. Returns false if a member's protocol version is too old to understand it.</summary>
     public bool Expel(Instant now, Expulsion expulsion, INodeEffects effects)
     {

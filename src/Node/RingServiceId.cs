@@ -20,4 +20,7 @@ public static class RingServiceId
 
     /// <summary>Requests that the daemons of all members stop in order. The payload is ignored.</summary>
     public const byte ClusterStop = 5;
+
+    /// <summary>Messages between the members' hosts that change no replicated state.</summary>
+    public const byte HostMessages = 6;
 }

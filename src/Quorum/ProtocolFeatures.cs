@@ -118,4 +118,7 @@ public static class ProtocolFeatures
 
     /// <summary>A hold remembers its node, and keeps the resource's group there after its grant has ended.</summary>
     public const uint HoldsKeepNode = ProtocolVersions.V7;
+
+    /// <summary>The daemons ask each other for the output of resources, and report the actions of their web pages.</summary>
+    public const uint HostMessages = ProtocolVersions.V7;
 }

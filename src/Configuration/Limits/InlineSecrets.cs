@@ -27,12 +27,19 @@ public static partial class InlineSecrets
     /// <summary>Hides the credentials of HTTP URLs, or the whole value if it contains another secret.</summary>
     public static string Redact(string value) => UrlRedactor.Redact(value) is var rest && !ContainsSecret(rest) ? rest : Placeholder;
 
+    /// <summary>Returns the named secrets in the text, and the password of each URL, whatever its scheme.</summary>
+    public static IEnumerable<string> ListValues(string text) =>
+        ListNamedValues(text).Concat(UrlPasswordPattern().Matches(text).Select(static url => url.Groups["password"].Value));
+
     /// <summary>Returns the value of each <c>name=value</c> and <c>--name value</c> in the text whose name is that of a secret.</summary>
-    public static IEnumerable<string> ListNamedValues(string text) =>
+    private static IEnumerable<string> ListNamedValues(string text) =>
         from pair in NamedValuePattern().Matches(text)
         let name = pair.Groups["name"].Value
         where name[0] == '-' ? IsSecretOption(name) : IsSecretName(name)
         select pair.Groups["value"].Value;
+
+    [GeneratedRegex("""://[^\s"/:@\[]{0,256}:(?!\d+/)(?<password>[^\s"]{1,256})@""")]
+    private static partial Regex UrlPasswordPattern();
 
     [GeneratedRegex(
         @"((?<!by)pass|(password|passwd|secret)[_-]?\d+|[_-](key|key_base|auth)|creds|credentials?|authorization)\z",

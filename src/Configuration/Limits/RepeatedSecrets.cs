@@ -2,26 +2,28 @@ using System.Text.Json;
 
 namespace Membership.Settings;
 
-/// <summary>Hides the passwords that stand in a resource's settings where its programs repeat them, for example in an error.</summary>
+/// <summary>Finds the passwords that stand in a resource's settings, which its programs may repeat, for example in an error.</summary>
 public static class RepeatedSecrets
 {
     /// <summary>A shorter value would also match ordinary words of a message.</summary>
-    private const int LengthMin = 4;
+    public const int LengthMin = 4;
 
-    /// <param name="json">The settings of a resource of any type.</param>
-    public static string Hide(string message, string json)
+    /// <summary>Returns the passwords that stand in the settings of a resource of any type, longest first.</summary>
+    public static IReadOnlyList<string> List(string json)
     {
         try
         {
             using var document = JsonDocument.Parse(json);
-            return List(document.RootElement, isSecret: false)
-                .Where(static secret => secret.Length >= LengthMin && !SecretReferences.IsIn(secret))
-                .OrderByDescending(static secret => secret.Length)
-                .Aggregate(message, static (rest, secret) => rest.Replace(secret, InlineSecrets.Placeholder, StringComparison.Ordinal));
+            return
+            [
+                .. List(document.RootElement, isSecret: false)
+                    .Where(static secret => secret.Length >= LengthMin && !SecretReferences.IsIn(secret))
+                    .OrderByDescending(static secret => secret.Length),
+            ];
         }
         catch (JsonException)
         {
-            return message;   // No program has been started with such settings.
+            return [];   // No program has been started with such settings.
         }
     }
 
@@ -31,7 +33,7 @@ public static class RepeatedSecrets
             entry.NameEquals("secret_files") ? [] : List(entry.Value, InlineSecrets.IsSecretName(entry.Name))),
         JsonValueKind.Array => value.EnumerateArray().SelectMany((item, index) =>
             List(item, index > 0 && InlineSecrets.IsSecretOption(value[index - 1].ToString()))),
-        JsonValueKind.String => isSecret ? [value.ToString()] : InlineSecrets.ListNamedValues(value.ToString()),
+        JsonValueKind.String => isSecret ? [value.ToString()] : InlineSecrets.ListValues(value.ToString()),
         _ => [],
     };
 }

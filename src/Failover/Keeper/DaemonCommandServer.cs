@@ -112,6 +112,7 @@ internal sealed class DaemonCommandServer(
             // Not awaited: a probe can take seconds.
             else if (command is KeeperCommand.Probe probe) probes.HandleAsync(probe, events).LogOnFailure("a probe");
             else if (command is KeeperCommand.Alert alert) alerts.HandleAsync(alert, events).LogOnFailure("an alert");
+            else if (command is KeeperCommand.ReadOutput read) resources.SendOutputAsync(read, events).LogOnFailure("reading output");
             else if (command is KeeperCommand.Fence fenceCommand && resources.IsActiveDaemon(events))
                 fencing.HandleAsync(fenceCommand, events).LogOnFailure("a fencing operation");
             else if (command is KeeperCommand.CheckInstall check) _installs.HandleAsync(check, events).LogOnFailure("a directory check");

@@ -1,6 +1,7 @@
 using System.Threading.Channels;
 using Membership.Keeper.Balancing;
 using Membership.Keeper.Copies;
+using Membership.Keeper.Output;
 using Membership.Keeper.Resources;
 using Membership.Keeper.Runs;
 using Membership.Keeper.Scans;
@@ -106,6 +107,14 @@ internal sealed class HeldResources
         }
     }
 
+    /// <summary>Answers a request for a run's output.</summary>
+    public async Task SendOutputAsync(KeeperCommand.ReadOutput request, ChannelWriter<KeeperEvent> to)
+    {
+        var output = request.Failed ? _services.FailedOutputs.Find(request.Name) : FindCurrentOutput(request.Name);
+        to.TryWrite(output is not null ? await output.ReadAsync()
+            : new KeeperEvent.Output([], request.Failed ? "the keeper has no record of the failed run" : null));
+    }
+
     /// <summary>Returns whether a connection belongs to the active daemon, the last one to send hello.</summary>
     public bool IsActiveDaemon(ChannelWriter<KeeperEvent> from)
     {
@@ -202,8 +211,14 @@ internal sealed class HeldResources
         catch (ResourceException e)
         {
             group?.Remove();
+            _services.FailedOutputs.Remove(start.Name);
             _driver.Feed((core, now) => core.Refuse(now, run, e.Message));
         }
+    }
+
+    private RunOutput? FindCurrentOutput(string name)
+    {
+        lock (_daemon.Gate) return _driver.Executors.LastOrDefault(each => each.Run.Record.Name == name)?.Output;
     }
 
     private void AnnounceAddresses()
@@ -249,11 +264,13 @@ internal sealed class HeldResources
     private RunExecutor CreateExecutor(Run run, StoredRun record, KeeperCommand.Start? command)
     {
         var (hold, started) = (new HoldFlag(record.IsOnHold), record.AsStarted());
-        var resource = _factory.Create(started, hold, () => run.Record.Exclusive is not false, () => run.Record.ExpiryPolicy);
+        var output = new RunOutput(() => run.Record.Settings);
+        var resource = _factory.Create(started, hold, () => run.Record.Exclusive is not false, () => run.Record.ExpiryPolicy, output);
         resource.Find<IHoldsAddress>()?.OnAddressConflict(_scans.ReportWarnings);
         return new RunExecutor(run, record, resource, hold, _driver, _services)
         {
             Command = command,
+            Output = output,
             CheckMountAt = CheckMountAt,
             Waiver = run.Descriptor.StopsByProgram && resource is not (IRoleCopy or RoleRun)
                 ? new StopWaiver(_scans.ProbeAsync, _factory.GetFamily(started), _services.Time)

@@ -26,6 +26,7 @@ namespace Membership.KeeperContract;
 [JsonDerivedType(typeof(Announce), "announce")]
 [JsonDerivedType(typeof(Probe), "probe")]
 [JsonDerivedType(typeof(Alert), "alert")]
+[JsonDerivedType(typeof(ReadOutput), "read-output")]
 [JsonDerivedType(typeof(Fence), "power")]
 [JsonDerivedType(typeof(ConfigureWatchdog), "guard")]
 [JsonDerivedType(typeof(SetClusterState), "cluster")]
@@ -375,6 +376,12 @@ public abstract record KeeperCommand
     /// <param name="Input">The program's standard input.</param>
     /// <param name="TimeoutMs">The time in milliseconds after which the program is killed.</param>
     public sealed record Alert(string Name, IReadOnlyList<string> Command, string? User, string Input, int TimeoutMs) : KeeperCommand;
+
+    /// <summary>
+    /// Asks for the last lines of a resource's output. Needs no <see cref="Hello"/>, and is answered by <see cref="KeeperEvent.Output"/>.
+    /// </summary>
+    /// <param name="Failed">True for the run that failed last on this node, and false for the current run.</param>
+    public sealed record ReadOutput(string Name, bool Failed) : KeeperCommand;
 
     /// <summary>Replaces the definitions of all balancers, including those that run on other nodes.</summary>
     public sealed record SetBalancers(IReadOnlyList<BalancerDefinition> Balancers) : KeeperCommand;

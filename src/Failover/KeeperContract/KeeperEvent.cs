@@ -24,6 +24,7 @@ namespace Membership.KeeperContract;
 [JsonDerivedType(typeof(PrerequisitesRestored), "possible")]
 [JsonDerivedType(typeof(ProbeResult), "probed")]
 [JsonDerivedType(typeof(AlertResult), "alerted")]
+[JsonDerivedType(typeof(Output), "output")]
 [JsonDerivedType(typeof(FenceResult), "powered")]
 [JsonDerivedType(typeof(WatchdogStatus), "guarded")]
 [JsonDerivedType(typeof(TransientAttributes), "attributes")]
@@ -40,6 +41,14 @@ public abstract record KeeperEvent
     /// <summary>The response to <see cref="KeeperCommand.Alert"/>.</summary>
     /// <param name="Error">Why the program failed, or null if it exited with code 0.</param>
     public sealed record AlertResult(string? Error) : KeeperEvent;
+
+    /// <summary>The response to <see cref="KeeperCommand.ReadOutput"/>.</summary>
+    /// <param name="Lines">Printable lines without secrets, oldest first.</param>
+    /// <param name="Error">Why the output cannot be read, or null.</param>
+    public sealed record Output(IReadOnlyList<string> Lines, string? Error = null) : KeeperEvent
+    {
+        public const int LinesMax = 20;
+    }
 
     /// <summary>
     /// The response to hello, sent before any other event. It lists the held resources, and how the last run of each other resource ended.

@@ -72,6 +72,9 @@ public abstract class ResourceDescriptor(string name)
     /// <summary>A stop runs the operator's own program, which maintenance may have replaced or removed.</summary>
     public virtual bool StopsByProgram => false;
 
+    /// <summary>The keeper can show the recent output of a run. No replicated decision reads this.</summary>
+    public virtual bool HasOutput => false;
+
     /// <summary>Returns the descriptor of a type. An unknown type has no capabilities and no name.</summary>
     public static ResourceDescriptor Named(string type) => ByName.GetValueOrDefault(type, Unknown);
 

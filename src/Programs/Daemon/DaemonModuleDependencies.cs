@@ -51,6 +51,8 @@ internal sealed record DaemonModuleDependencies
 
     public required MemberReports Reports { get; init; }
 
+    public required MemberMessages Messages { get; init; }
+
     public required ProblemRegistry Problems { get; init; }
 
     public required ConfigurationSignals ConfigurationSignals { get; init; }

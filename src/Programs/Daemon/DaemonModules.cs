@@ -11,6 +11,7 @@ using Membership.Daemon.Keeper;
 using Membership.Daemon.Locks;
 using Membership.Daemon.Metrics;
 using Membership.Daemon.Nodes;
+using Membership.Daemon.Output;
 using Membership.Daemon.Problems;
 using Membership.Daemon.Reconfiguration;
 using Membership.Daemon.Resources;
@@ -84,7 +85,9 @@ internal sealed class DaemonModules
                 node, parts.LockEventRouter, new LockSessionNameSigner(() => reload.Keys),
                 new LockLeasePolicy(() => reload.LastValidFile.Api.LockLeaseMax, parts.CommandLine.IsDevelopment), fastPath),
             Keeper,
-            new ResourceModule(node, records.Resources, operations, () => keeper.Link.Consumers, () => reload.LastValidFile),
+            new ResourceModule(
+                node, records.Resources, operations, () => keeper.Link.Consumers, () => reload.LastValidFile, CreateOutputSource()),
+            parts.Messages.CreateModule(RingHost),
             new FencingModule(node, records.Resources, keeper.Fencing, operations),
             new CheckpointApi(RingHost, node.QuorumFormatter, TimeProvider.System),
             _membership,
@@ -158,6 +161,17 @@ internal sealed class DaemonModules
             slowClients)
         { FastPath = fastPath };
         return new GroupApi(services, leaving);
+    }
+
+    private RecentOutputSource CreateOutputSource()
+    {
+        var (access, time) = (_parts.Access.AccessControl, TimeProvider.System);
+        var keeper = new KeeperOutputClient(_parts.KeeperDirectory, time);
+        var exchange = new OutputExchange(_parts.DaemonContext, _parts.Messages, keeper, time);
+        _parts.Messages.Received += exchange.OnMessage;
+        var reader = new RecentOutputReader(exchange.FetchAsync, CurrentConfiguration.GetDisplayName, time);
+        return (known, named, context) =>
+            reader.ReadAsync(known, named, access.Roles.ResolveRole(access.Identify(context)).Role, context.Deadline);
     }
 
     private ReconfigurationModule CreateReconfigurationModule(ConfigurationReloader reload)

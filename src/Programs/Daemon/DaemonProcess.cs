@@ -71,6 +71,7 @@ internal sealed class DaemonProcess
     private readonly LockEventRouter _lockEventRouter = new();
     private readonly RingEventStores _records;
     private readonly MemberReports _reports;
+    private readonly MemberMessages _messages;
     private readonly ProblemRegistry _problems;
     private readonly RingEventLogger _ringLog;
     private readonly SystemdNotifier _serviceManager;
@@ -95,10 +96,12 @@ internal sealed class DaemonProcess
             new DeliveryLog(), views, new QuorumHistory(views), new PendingChanges(), new GroupEventRouter(self.Id, _groupLog),
             new ReceiptTable(configuration.Ring.MessageBytesMax), new MembershipStatusTracker(self.Id));
         _reports = new MemberReports(self.Id, TimeProvider.System);
+        _messages = new MemberMessages(self.Id);
         _problems = ProblemRegistry.Create(self.Id, TimeProvider.System, _reports);
         _ringLog = new RingEventLogger(_logger, self.Name, _currentConfiguration, TimeProvider.System);
         _historyFile = new HistoryFile(commandLine.StateDirectory, _counters.RecordDiskError);
         _history = new HistoryRecorder(self.Id, _currentConfiguration, _historyFile, TimeProvider.System);
+        _history.ShareThrough(_messages);
         _serviceManager = SystemdNotifier.FromEnvironment(
             (state, why) => Log.SystemdNotifyFailed(_logger, state, why, Environment.GetEnvironmentVariable("NOTIFY_SOCKET") ?? ""));
     }
@@ -174,6 +177,7 @@ internal sealed class DaemonProcess
             _reports)
         {
             RecordResources = _history.RecordResources,
+            Messages = _messages,
             Expelled = OnExpelled,
             StopRequested = from => _stopRequested.TrySetResult($"mbr cluster stop on {_currentConfiguration.GetDisplayName(from)}"),
         };
@@ -202,6 +206,7 @@ internal sealed class DaemonProcess
             KeeperDirectory = KeeperDirectory,
             OpenKeeperDirectory = OpenKeeperDirectory,
             Reports = _reports,
+            Messages = _messages,
             Problems = _problems,
             ConfigurationSignals = _configurationSignals,
             HistoryRecorder = _history,

@@ -39,6 +39,9 @@ internal sealed class RingObserver(
     /// <summary>Receives every resource state at once. The state history gets only the last one of each batch.</summary>
     public Action<FailoverState>? RecordResources { get; init; }
 
+    /// <summary>Receives the single messages of the other daemons.</summary>
+    public MemberMessages? Messages { get; init; }
+
     /// <summary>Called with the requesting node and its reason when this daemon is expelled.</summary>
     public Action<NodeId, string>? Expelled { get; init; }
 
@@ -159,6 +162,8 @@ internal sealed class RingObserver(
     public void OnLockEvent(in LockEvent lockEvent) => locks?.NotifyClient(lockEvent, _wakeups);
 
     public void ProblemReportReceived(NodeId from, ReadOnlySpan<byte> report) => reports?.Receive(from, report.ToArray());
+
+    public void HostMessageReceived(NodeId from, ReadOnlySpan<byte> message) => Messages?.Receive(from, message);
 
     public void ClusterStopRequested(NodeId from) => StopRequested?.Invoke(from);
 

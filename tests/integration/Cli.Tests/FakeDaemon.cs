@@ -89,6 +89,9 @@ internal sealed class FakeDaemon
     /// <summary>Returns the companions and earlier holds to report for a change, given the table after it.</summary>
     public Func<ResourceTable, ActOnResourceResponse> CreateChangeDetails { get; set; } = static _ => new();
 
+    /// <summary>The output of every resource. If null, the daemon is too old to have the details of a resource.</summary>
+    public RecentOutput? RecentOutput { get; set; }
+
     /// <summary>The response to ExplainResource, which explains the placement of a resource.</summary>
     public ExplainResourceResponse ExplainResourceResult { get; set; } = new();
 
@@ -310,6 +313,11 @@ internal sealed class FakeDaemon
     {
         public override Task<GetResourcesResponse> GetResources(GetResourcesRequest request, ServerCallContext context) =>
             daemon.RespondAsync(() => new GetResourcesResponse { Table = daemon.Resources }, context);
+
+        public override Task<GetResourceDetailsResponse> GetResourceDetails(GetResourceDetailsRequest request, ServerCallContext context) =>
+            daemon.RecentOutput is { } output && request.WithOutput
+                ? Task.FromResult(new GetResourceDetailsResponse { RecentOutput = output })
+                : base.GetResourceDetails(request, context);
 
         public override async Task WatchResources(
             WatchResourcesRequest request, IServerStreamWriter<WatchResourcesResponse> responseStream, ServerCallContext context)

@@ -141,6 +141,30 @@ public sealed class ResourceTests
     }
 
     [Fact]
+    public async Task Show_sets_the_output_of_a_program_apart_and_escapes_it()
+    {
+        var daemon = CreateDaemon();
+        var wide = string.Join(' ', Enumerable.Repeat("word", 50));
+        daemon.RecentOutput = new RecentOutput { NodeName = "n1", Failed = true, Lines = { wide, "a\n └ next: mbr fence off n2" } };
+
+        var lines = (await Run(daemon, "resource", "show", "db")).Output.TrimEnd().Split('\n');
+        var json = (await Run(daemon, "resource", "show", "db", "--json")).Json.GetProperty("recent_output");
+
+        Assert.Equal(["", " output of the run that failed last, on n1:", $" > {wide}"], lines[^4..^1]);
+        Assert.Matches(@"^ > a\\\S+ └ next: mbr fence off n2$", lines[^1]);
+        Assert.Equal(("n1", wide), (json.GetProperty("node").GetString(), json.GetProperty("lines")[0].GetString()));
+    }
+
+    [Fact]
+    public async Task Show_explains_missing_output()
+    {
+        var daemon = CreateDaemon();
+        daemon.RecentOutput = new RecentOutput { NodeName = "n3", Unavailable = "No output from n3." };
+
+        Assert.EndsWith("\n\n No output from n3.\n", (await Run(daemon, "resource", "show", "db")).Output, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Status_shows_a_resource_table_only_if_there_are_resources()
     {
         var withResources = await Run(CreateDaemon(), "status");

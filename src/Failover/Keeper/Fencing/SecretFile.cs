@@ -42,21 +42,37 @@ internal static class SecretFile
     public static string Expand(string text) => SecretReferences.Expand(text, Read);
 
     /// <summary>Hides the passwords that a resource's settings contain or refer to, where a message repeats them.</summary>
-    public static string Hide(string message, string settings)
+    public static string Hide(string message, string settings) =>
+        ReadUsable(SecretReferences.ListFiles(settings)).Concat(RepeatedSecrets.List(settings)).Aggregate(message, HideSecret);
+
+    /// <summary>Returns the secrets in those files that can be used.</summary>
+    public static List<string> ReadUsable(IEnumerable<string> files)
     {
-        foreach (var file in SecretReferences.ListFiles(settings))
+        List<string> secrets = [];
+        foreach (var file in files)
         {
             try
             {
-                message = message.Replace(Read(file), InlineSecrets.Placeholder, StringComparison.Ordinal);
+                secrets.Add(Read(file));
             }
             catch (ResourceException)
             {
-                // No program has received that secret, and the message may be about this very file.
+                // No program has received that secret, and a message may be about this very file.
             }
         }
 
-        return RepeatedSecrets.Hide(message, settings);
+        return secrets;
+    }
+
+    /// <summary>Also hides the beginning of the secret at the end of a quoted line that was shortened.</summary>
+    private static string HideSecret(string message, string secret)
+    {
+        const string ellipsis = "...";
+        message = message.Replace(secret, InlineSecrets.Placeholder, StringComparison.Ordinal);
+        if (!message.Contains(ellipsis, StringComparison.Ordinal)) return message;
+        for (var length = Math.Min(secret.Length, message.Length); length >= RepeatedSecrets.LengthMin; length--)
+            message = message.Replace(secret[..length] + ellipsis, InlineSecrets.Placeholder + ellipsis, StringComparison.Ordinal);
+        return message;
     }
 
     private static int Read(SafeFileHandle file, byte[] bytes, string path)

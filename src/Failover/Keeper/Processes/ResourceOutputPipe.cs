@@ -17,14 +17,16 @@ internal sealed unsafe class ResourceOutputPipe : IDisposable
 
     private readonly Lock _gate = new();
     private readonly RotatingResourceLog _log;
+    private readonly OutputTail? _tail;
     private readonly byte[] _buffer = new byte[BufferBytes];
     private int _pipe;
 
     /// <summary>Opens the named pipe, creating it if necessary.</summary>
+    /// <param name="tail">Gets a copy of the output, unless it is null.</param>
     /// <exception cref="ResourceException">The pipe cannot be created.</exception>
-    public ResourceOutputPipe(string path, RotatingResourceLog log)
+    public ResourceOutputPipe(string path, RotatingResourceLog log, OutputTail? tail)
     {
-        (Path, _log) = (path, log);
+        (Path, _log, _tail) = (path, log, tail);
         _pipe = NamedPipe.Open(path);
     }
 
@@ -118,6 +120,7 @@ internal sealed unsafe class ResourceOutputPipe : IDisposable
                     var read = (int)Libc.Read(_pipe, buffer, BufferBytes);
                     if (read <= 0) break;
                     _log.AppendOutput(new ReadOnlySpan<byte>(buffer, read));
+                    _tail?.Append(new ReadOnlySpan<byte>(buffer, read));
                     total += read;
                 }
 

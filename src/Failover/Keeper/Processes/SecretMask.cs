@@ -24,7 +24,7 @@ internal sealed class SecretMask
     /// Returns the forms in which a secret may be printed: verbatim, trimmed, shell-quoted in both common styles, escaped for Python or
     /// JSON, and URL-encoded.
     /// </summary>
-    private static string[] GetPrintedForms(string secret)
+    public static string[] GetPrintedForms(string secret)
     {
         var escaped = secret.Replace("\\", "\\\\", StringComparison.Ordinal);
         return

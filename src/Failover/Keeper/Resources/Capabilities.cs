@@ -94,6 +94,15 @@ internal interface IExplainsFailures
     Task<string> ReadFailureDetailsAsync();
 }
 
+/// <summary>A resource whose programs write to a journal instead of the keeper's pipe.</summary>
+internal interface IHasJournal
+{
+    /// <summary>Returns the run's last lines, each with its line feed. For one caller at a time, also after the run has ended.</summary>
+    /// <param name="until">The end of the run, or null while it lasts.</param>
+    /// <exception cref="ResourceException">The journal cannot be read in time.</exception>
+    Task<string> ReadJournalAsync(DateTimeOffset? until);
+}
+
 /// <summary>A resource whose stop command would wait in vain for processes that a signal has stopped.</summary>
 internal interface IContinuesProcesses
 {

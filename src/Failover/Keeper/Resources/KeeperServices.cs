@@ -2,6 +2,7 @@ using Membership.Keeper.Addresses;
 using Membership.Keeper.Copies;
 using Membership.Keeper.Hooks;
 using Membership.Keeper.Ocf;
+using Membership.Keeper.Output;
 using Membership.Keeper.Processes;
 using Membership.Keeper.Routers;
 using Membership.Keeper.Scans;
@@ -31,4 +32,6 @@ internal sealed record KeeperServices(string Directory, LeasePage LeasePage, Lea
     public ProbeWarnings ProbeWarnings { get; } = new(Log);
 
     public HookFailures HookFailures { get; } = new(Time);
+
+    public FailedRunOutputs FailedOutputs { get; } = new();
 }

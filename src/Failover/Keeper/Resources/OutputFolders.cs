@@ -13,10 +13,11 @@ internal sealed class OutputFolders(string keeperDirectory, TimeProvider time)
 
     /// <summary>Opens a pipe whose content goes to the log file of a resource.</summary>
     /// <exception cref="ResourceException">The pipe cannot be created.</exception>
-    public ResourceOutputPipe OpenLogged(string pipe, string resource)
+    public ResourceOutputPipe OpenLogged(string pipe, string resource, OutputTail? tail = null)
     {
         Create();
-        return new ResourceOutputPipe(Path.Combine(_pipes, pipe), new RotatingResourceLog(Path.Combine(_logs, $"{resource}.log"), time));
+        var log = new RotatingResourceLog(Path.Combine(_logs, $"{resource}.log"), time);
+        return new ResourceOutputPipe(Path.Combine(_pipes, pipe), log, tail);
     }
 
     /// <summary>Opens a pipe for the output of one command.</summary>

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Membership.Keeper.HealthChecks;
+using Membership.Keeper.Output;
 using Membership.Keeper.Processes;
 using Membership.KeeperContract;
 using Membership.Linux;
@@ -13,18 +14,21 @@ internal sealed class ResourceFactory(KeeperServices services, IReadOnlyList<IRe
     private readonly List<ServiceOutput> _abandonedOutput = [];
 
     /// <summary>Creates the resource object for a run, without changing anything on the node.</summary>
+    /// <param name="output">Gets the run's recent output, unless it is null.</param>
     /// <exception cref="ResourceException">The resource type is unknown or its settings are invalid.</exception>
     public IResource Create(
-        StoredRun record, HoldFlag hold, Func<bool> isExclusive, Func<LeaseExpiryPolicy?> getExpiryPolicy)
+        StoredRun record, HoldFlag hold, Func<bool> isExclusive, Func<LeaseExpiryPolicy?> getExpiryPolicy, RunOutput? output = null)
     {
         var type = types.FirstOrDefault(each => each.Descriptor.Name == record.Type) ?? throw new ResourceException(
             $"unknown resource type {record.Type}; this keeper supports: "
             + string.Join(", ", types.Select(static each => each.Descriptor.Name)));
         var run = new RunContext(
-            record, hold, isExclusive, getExpiryPolicy, GetMarkerVariable(record), () => OpenOutput(record),
+            record, hold, isExclusive, getExpiryPolicy, GetMarkerVariable(record), () => OpenOutput(record, output?.OpenTail()),
             purpose => OpenCommandOutput(record, purpose), text => services.Log.WriteLine($"{record.Name}: {text}"),
             id => services.Node.Cluster.Nodes.FirstOrDefault(node => node.Id == id)?.Name ?? $"{id}", services.Time);
-        return AddHealthCheck(type.Create(run), record, hold);
+        var resource = type.Create(run);
+        if (resource.Find<IHasJournal>() is { } journal) output?.ReadJournal = journal.ReadJournalAsync;
+        return AddHealthCheck(resource, record, hold);
     }
 
     /// <summary>Gives a started resource the checks and timeouts of the record, and returns the object that replaces it.</summary>
@@ -91,7 +95,8 @@ internal sealed class ResourceFactory(KeeperServices services, IReadOnlyList<IRe
     /// </summary>
     private string GetMarkerVariable(StoredRun record) => $"MEMBERSHIP_HOLD={record.StartNumber}@{services.Directory}";
 
-    private ResourceOutputPipe OpenOutput(StoredRun record) => _folders.OpenLogged($"{record.StartNumber}", record.Name);
+    private ResourceOutputPipe OpenOutput(StoredRun record, OutputTail? tail = null) =>
+        _folders.OpenLogged($"{record.StartNumber}", record.Name, tail);
 
     private CommandOutputPipe OpenCommandOutput(StoredRun record, string purpose) =>
         _folders.OpenForCommand($"{record.StartNumber}.{purpose}");

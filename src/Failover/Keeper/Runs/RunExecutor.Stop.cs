@@ -47,7 +47,10 @@ internal sealed partial class RunExecutor
         check.LogOnFailure($"checking the prerequisites of {run.Record.Name}");
         await Task.WhenAny(check, Task.Delay(PrerequisiteCheckTimeout, services.Time));
         var lacksPrerequisites = !check.IsCompletedSuccessfully || !await check;   // A disk that hangs counts as missing.
-        Report(new RunEvent.Diagnosed(HideSecrets(await (_failureDetails ?? _resource.ReadFailureDetailsAsync())), lacksPrerequisites));
+        var details = HideSecrets(await (_failureDetails ?? _resource.ReadFailureDetailsAsync()));
+        Output.End(services.Time.GetUtcNow());
+        services.FailedOutputs.Add(run.Record.Name, Output);
+        Report(new RunEvent.Diagnosed(details, lacksPrerequisites));
     });
 
     public void OnEnded() => driver.Enqueue(() =>

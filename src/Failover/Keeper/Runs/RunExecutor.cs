@@ -1,6 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using Membership.Keeper.Fencing;
 using Membership.Keeper.Mounts;
+using Membership.Keeper.Output;
 using Membership.Keeper.Processes;
 using Membership.Keeper.Resources;
 using Membership.KeeperContract;
@@ -33,6 +34,8 @@ internal sealed partial class RunExecutor(
     private List<ControlGroup> _frozen = [.. FindCgroups(record).OfType<ControlGroup>().Where(static group => group.IsFrozen)];
 
     public Run Run => run;
+
+    public required RunOutput Output { get; init; }
 
     /// <summary>Null for a type whose stop needs no program of the operator's.</summary>
     public required StopWaiver? Waiver { get; init; }

@@ -9,7 +9,7 @@ namespace Membership.Keeper.Systemd;
 /// <summary>The <c>systemd</c> resource type: a unit, together with the units that systemd stops with it.</summary>
 /// <remarks>Unlike a script's, a unit's status is reliable. A unit can also be frozen, and can be stopped by a package upgrade.</remarks>
 internal sealed class SystemdResource
-    : ServiceResource, IExplainsFailures, IHasMountConditions, IFreezable, IObservesFreeze, IObservesLeaseRestored
+    : ServiceResource, IExplainsFailures, IHasJournal, IHasMountConditions, IFreezable, IObservesFreeze, IObservesLeaseRestored
 {
     /// <summary>The interval between looks at the units while one of them is about to start.</summary>
     private static readonly TimeSpan MemberPollInterval = TimeSpan.FromMilliseconds(500);
@@ -31,8 +31,7 @@ internal sealed class SystemdResource
         _upgrade = new PackageUpgradeWait(Units, Commands, Path.Combine(services.Directory, $"{run.Record.StartNumber}.upgrade"), run);
         _frozenWatch = new FrozenUnitWatch(settings.Unit, Units, StopPartlyFrozenUnits, Time, ForcedStop);
         _journal = new UnitJournal(
-            settings.Unit, run.Record.State is RunState.Starting ? Time.GetUtcNow() : null, services.Children,
-            () => run.OpenCommandOutput("journal"), Time);
+            settings.Unit, run.Record.State is RunState.Starting ? Time.GetUtcNow() : null, services.Children, run.OpenCommandOutput, Time);
     }
 
     protected override IServiceCommands Service => _unit;
@@ -90,6 +89,8 @@ internal sealed class SystemdResource
     public Task DropConditionsExceptAsync(IReadOnlyList<string> mountPoints) => _dropIns.DropConditionsExceptAsync(_unit.Unit, mountPoints);
 
     public Task<string> ReadFailureDetailsAsync() => IsStarted ? _journal.ReadSuffixAsync() : Task.FromResult("");
+
+    public Task<string> ReadJournalAsync(DateTimeOffset? until) => _journal.ReadRecentAsync(until);
 
     public IReadOnlyList<ControlGroup> FindCgroupsToFreeze() => Units.FindCgroupsToFreeze();
 

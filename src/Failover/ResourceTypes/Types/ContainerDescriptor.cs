@@ -3,6 +3,8 @@ namespace Membership.ResourceTypes;
 /// <summary>A container of podman, docker or systemd-nspawn.</summary>
 internal sealed class ContainerDescriptor() : ResourceDescriptor<ContainerSettings>("container")
 {
+    public override bool HasOutput => true;
+
     public override bool CanProbe => true;
 
     public override bool CanAdopt => true;

@@ -3,6 +3,8 @@ namespace Membership.ResourceTypes;
 /// <summary>Anything that an OCF resource agent manages.</summary>
 internal sealed class OcfDescriptor() : ResourceDescriptor<OcfSettings>("ocf")
 {
+    public override bool HasOutput => true;
+
     public override bool CanProbe => true;
 
     public override bool CanAdopt => true;

@@ -3,6 +3,8 @@ namespace Membership.ResourceTypes;
 /// <summary>A PostgreSQL database. It is not probed, because a copy's start makes any server on its data a standby.</summary>
 internal sealed class PostgresDescriptor() : ResourceDescriptor<PostgresSettings>("postgresql")
 {
+    public override bool HasOutput => true;
+
     public override bool KeepsInSyncSet => true;
 
     public override bool MarksBranch => true;

@@ -3,6 +3,8 @@ namespace Membership.ResourceTypes;
 /// <summary>A program in the foreground. It cannot be probed, because other instances of the program look the same.</summary>
 internal sealed class ProcessDescriptor() : ResourceDescriptor<ProcessSettings>("process")
 {
+    public override bool HasOutput => true;
+
     public override bool CanFreeze => true;
 
     public override string AddLocalFacts(string settings, LocalFacts facts) =>

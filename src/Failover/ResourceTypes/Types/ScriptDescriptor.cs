@@ -3,6 +3,8 @@ namespace Membership.ResourceTypes;
 /// <summary>A service that an init script controls.</summary>
 internal sealed class ScriptDescriptor() : ResourceDescriptor<ScriptSettings>("script")
 {
+    public override bool HasOutput => true;
+
     public override bool CanProbe => true;
 
     public override bool CanAdopt => true;

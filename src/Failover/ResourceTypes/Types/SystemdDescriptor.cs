@@ -3,6 +3,8 @@ namespace Membership.ResourceTypes;
 /// <summary>A systemd unit.</summary>
 internal sealed class SystemdDescriptor() : ResourceDescriptor<SystemdSettings>("systemd")
 {
+    public override bool HasOutput => true;
+
     public override bool CanProbe => true;
 
     public override bool IsProbeCheap => true;

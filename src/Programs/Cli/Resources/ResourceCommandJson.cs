@@ -20,7 +20,8 @@ internal sealed record ResourceListJson(
 internal sealed record ResourceDetailsJson(
     [property: JsonIgnore] ResourceJson Resource,
     [property: JsonPropertyOrder(2), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] IEnumerable<ResourceJson>? Copies,
-    [property: JsonPropertyOrder(3)] IReadOnlyDictionary<string, string> Settings)
+    [property: JsonPropertyOrder(3)] IReadOnlyDictionary<string, string> Settings,
+    [property: JsonPropertyOrder(3)] RecentOutputJson? RecentOutput)
     : ResourceJson(Resource), IJsonDocument
 {
     JsonTypeInfo IJsonDocument.TypeInfo => ResourcesJsonContext.Default.ResourceDetailsJson;
@@ -28,9 +29,18 @@ internal sealed record ResourceDetailsJson(
 
 /// <summary>The output of <c>mbr resource show</c> for a clone.</summary>
 internal sealed record CloneJson(
-    string Name, string Type, IEnumerable<ResourceJson> Copies, IReadOnlyDictionary<string, string> Settings) : IJsonDocument
+    string Name, string Type, IEnumerable<ResourceJson> Copies, IReadOnlyDictionary<string, string> Settings,
+    RecentOutputJson? RecentOutput) : IJsonDocument
 {
     JsonTypeInfo IJsonDocument.TypeInfo => ResourcesJsonContext.Default.CloneJson;
+}
+
+/// <summary>The last lines of a resource's run that failed last, or of its current run.</summary>
+/// <param name="Unavailable">Why there are no lines, or null.</param>
+internal sealed record RecentOutputJson(string Node, bool Failed, IEnumerable<string> Lines, string? Unavailable)
+{
+    public static RecentOutputJson? From(V1.RecentOutput? output) =>
+        output is null ? null : new(output.NodeName, output.Failed, output.Lines, output.Unavailable is "" ? null : output.Unavailable);
 }
 
 /// <summary>The output of a command that changes a resource, including the resources that moved or restarted with it.</summary>

@@ -26,16 +26,16 @@ internal static class ResourceCommands
     public static Command CreateShowCommand(CliHost host)
     {
         var name = CreateNameArgument();
-        return new Command("show", "Show a resource's settings, where it runs, why, and on which nodes it has failed.") { name }
+        return new Command("show", "Show a resource's settings, where it runs, why, where it has failed, and its recent output.") { name }
             .WithDaemon(host, async (context, parse, cancellationToken) =>
             {
                 await using var daemon = await context.ConnectAsync(cancellationToken);
                 var table = await ResourceTableReader.ReadAsync(context, daemon, cancellationToken);
                 var named = ResourceTableReader.FindResources(table, parse.GetRequiredValue(name));
                 var text = new ResourceFormatter(table);
-                var settings = await ResourceTableReader.ReadSettingsAsync(daemon, named[0].Name, cancellationToken);
+                var details = await ResourceTableReader.ReadDetailsAsync(daemon, parse.GetRequiredValue(name), cancellationToken);
                 context.WriteResult(
-                    () => ToJson(parse.GetRequiredValue(name), named, settings, text), () => text.Draw(named, settings, host.Terminal));
+                    () => ToJson(parse.GetRequiredValue(name), named, details, text), () => text.Draw(named, details, host.Terminal));
                 return ExitCode.Ok;
             });
     }
@@ -155,13 +155,14 @@ internal static class ResourceCommands
 
     // The name of a clone selects only its copies. The name of a resource with roles selects the primary role, followed by the copies.
     private static IJsonDocument ToJson(
-        string name, List<ResourceStatus> named, IEnumerable<ResourceSetting> written, ResourceFormatter text)
+        string name, List<ResourceStatus> named, GetResourceDetailsResponse details, ResourceFormatter text)
     {
-        var settings = written.ToDictionary(static setting => setting.Key, static setting => setting.Value);
+        var settings = details.Settings.ToDictionary(static setting => setting.Key, static setting => setting.Value);
+        var output = RecentOutputJson.From(details.RecentOutput);
         var all = named.ConvertAll(resource => ResourceJson.From(resource, text));
         return named[0].CopyOf == name
-            ? new CloneJson(name, named[0].Type, all, settings)
-            : new ResourceDetailsJson(all[0], named[0].PrimaryRole ? all.Skip(1) : null, settings);
+            ? new CloneJson(name, named[0].Type, all, settings, output)
+            : new ResourceDetailsJson(all[0], named[0].PrimaryRole ? all.Skip(1) : null, settings, output);
     }
 
     private static Argument<string> CreateNameArgument() =>

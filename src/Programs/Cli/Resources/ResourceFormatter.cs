@@ -88,15 +88,27 @@ internal sealed class ResourceFormatter(ResourceTable table)
     }
 
     /// <summary>Draws all details of one resource, or of each copy of a clone, for <c>mbr resource show</c>.</summary>
-    public Screen Draw(IEnumerable<ResourceStatus> resources, IReadOnlyList<ResourceSetting> settings, Terminal terminal)
+    public Screen Draw(IEnumerable<ResourceStatus> resources, GetResourceDetailsResponse details, Terminal terminal)
     {
-        var screen = new Screen(terminal);
+        var (screen, settings) = (new Screen(terminal), details.Settings);
         foreach (var resource in resources) AddDetails(screen, resource);
         if (settings.Count > 0) screen.AddLine();
         var width = settings.Select(static setting => setting.Key.Length).DefaultIfEmpty().Max();
         foreach (var setting in settings)   // Not a Table: a narrow terminal would drop the values.
             screen.AddLine(new StyledSpan($" {setting.Key.PadRight(width)}  ", TextStyle.Dim), new StyledSpan(setting.Value));
+        if (details.RecentOutput is { } output) AddOutput(screen, output);
         return screen;
+    }
+
+    /// <summary>Each line has a prefix that no message of <c>mbr</c> has, and is not wrapped, so that it cannot pass for one.</summary>
+    private static void AddOutput(Screen screen, RecentOutput output)
+    {
+        screen.AddLine();
+        screen.AddLine(new StyledSpan(
+            output.Lines.Count == 0 ? $" {output.Unavailable}"
+            : output.Failed ? $" output of the run that failed last, on {output.NodeName}:"
+            : $" recent output on {output.NodeName}:"));
+        foreach (var line in output.Lines) screen.AddLine(new StyledSpan($" > {line}", noWrap: true));
     }
 
     private void AddDetails(Screen screen, ResourceStatus resource)

@@ -40,20 +40,20 @@ internal static class ResourceTableReader
         }
     }
 
-    /// <summary>Reads a resource's keys as they are in the file, without passwords. Empty if the daemon does not show them.</summary>
-    public static async Task<IReadOnlyList<ResourceSetting>> ReadSettingsAsync(
+    /// <summary>Reads a resource's keys and recent output, without passwords. Empty if the daemon does not show them.</summary>
+    public static async Task<GetResourceDetailsResponse> ReadDetailsAsync(
         MembershipClient daemon, string name, CancellationToken cancellationToken)
     {
         try
         {
-            var details = await daemon.CallAsync(
-                "Reading the resource", call => daemon.RawResourceService.GetResourceDetailsAsync(new() { Name = name }, call),
+            return await daemon.CallAsync(
+                "Reading the resource",
+                call => daemon.RawResourceService.GetResourceDetailsAsync(new() { Name = name, WithOutput = true }, call),
                 cancellationToken);
-            return details.Settings;
         }
         catch (MembershipException refused) when (refused.Reason is MembershipReason.Unsupported or MembershipReason.Denied)
         {
-            return [];
+            return new GetResourceDetailsResponse();
         }
     }
 

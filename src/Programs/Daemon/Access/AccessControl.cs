@@ -138,7 +138,10 @@ internal sealed class AccessControl
         // Callers that cannot change the cluster could otherwise push its events out of the history with their logins.
         if (call.Role < Role.Operate) return;
         var error = status.StatusCode == StatusCode.OK ? null : outcome;
-        _onChangeCompleted?.Invoke(new AuditedCall(GetUserName(call.Caller), call.Caller.Identity, call.Method.Name, call.Request, error));
+        _onChangeCompleted?.Invoke(new AuditedCall(GetUserName(call.Caller), call.Caller.Identity, call.Method.Name, call.Request, error)
+        {
+            IsFromPage = call.Caller is ApiCaller.Browser,
+        });
     }
 
     private RichError? CheckPermission(RoleAssignments roles, ApiCaller caller, MethodAccess? method, string name, out Role role)

@@ -6,4 +6,8 @@ namespace Membership.Daemon.Access;
 /// <param name="Method">The full name of the gRPC method.</param>
 /// <param name="Request">The request message, or null if the call ended before it was read.</param>
 /// <param name="Error">Why the call failed, or null if it succeeded.</param>
-internal sealed record AuditedCall(string User, string Identity, string Method, object? Request, string? Error);
+internal sealed record AuditedCall(string User, string Identity, string Method, object? Request, string? Error)
+{
+    /// <summary>The caller is a user of the web page.</summary>
+    public bool IsFromPage { get; init; }
+}

@@ -2,6 +2,7 @@ using System.Threading.Channels;
 using Membership.Configuration;
 using Membership.Daemon.Access;
 using Membership.Daemon.Configuration;
+using Membership.Daemon.Reports;
 using Membership.Failover;
 using Membership.Links;
 using Membership.Node;
@@ -21,6 +22,7 @@ internal sealed class HistoryRecorder(NodeId self, CurrentConfiguration current,
     public const int PendingReportsMax = 8192;
 
     private const string DaemonStopEventKind = "stop";
+    private const string CommandEventKind = "operator";
 
     private static readonly TimeSpan FlushInterval = TimeSpan.FromSeconds(1);
 
@@ -28,11 +30,25 @@ internal sealed class HistoryRecorder(NodeId self, CurrentConfiguration current,
     private readonly Channel<(object What, DateTimeOffset At)> _pendingEvents =
         Channel.CreateBounded<(object What, DateTimeOffset At)>(new BoundedChannelOptions(PendingReportsMax) { SingleReader = true });
 
+    private MemberMessages? _messages;
     private int _droppedCount;
     private volatile bool _isStopping;
 
     /// <summary>Raised on the recorder's loop with each batch of entries, before it is written. Handlers must not block.</summary>
     public event Action<IReadOnlyList<HistoryEntry>>? Recorded;
+
+    /// <summary>
+    /// Has the members record the actions on each other's web page, because a user of the page may get another node at any time.
+    /// </summary>
+    public void ShareThrough(MemberMessages messages)
+    {
+        _messages = messages;
+        messages.Received += (_, message) =>
+        {
+            if (message.PageAction is { } action)
+                Enqueue(new HistoryEntry(Now, CommandEventKind, action.Text, [.. action.About]) { Reason = action.Reason });
+        };
+    }
 
     /// <summary>Queues a ring event if it is relevant to the history. Called on the ring thread; never blocks.</summary>
     public void RecordRingEvent(RingEvent ringEvent)
@@ -59,7 +75,9 @@ internal sealed class HistoryRecorder(NodeId self, CurrentConfiguration current,
             V1.SetBalancerServerRequest request => [request.Name],
             _ => [],
         };
-        Enqueue(new HistoryEntry(Now, "operator", text, [LocalNodeName, .. resource]) { Reason = reason });
+        Enqueue(new HistoryEntry(Now, CommandEventKind, text, [LocalNodeName, .. resource]) { Reason = reason });
+        if (call.IsFromPage)
+            _messages?.Post(new() { PageAction = new() { Text = text, About = { LocalNodeName, resource }, Reason = reason } });
     }
 
     /// <summary>Reports each state of the resource table, in order with the ring events. Called on the ring thread.</summary>

@@ -23,10 +23,15 @@ internal sealed record FailureStreak
     /// <summary>The resource has failed on every eligible node, and has not run since.</summary>
     public bool IsExhausted { get; private init; }
 
+    /// <summary>The node of the last failure that has not been cleared. A guess if this daemon learned of several at once.</summary>
+    public NodeId LastNode => Failures.ContainsKey(LastSeenOn) ? LastSeenOn : Failures.Keys.Last();
+
+    public Instant LastFailureAt { get; private init; }
+
     /// <summary>The failures that the table had in the latest state.</summary>
     private IReadOnlyList<KeyValuePair<NodeId, ResourceFailure>> Recorded { get; init; } = [];
 
-    private Instant LastFailureAt { get; init; }
+    private NodeId LastSeenOn { get; init; }
 
     private TimeSpan LongestRun { get; init; }
 
@@ -85,6 +90,8 @@ internal sealed record FailureStreak
         var next = this with
         {
             Failures = failures,
+            LastSeenOn = failures.Where(each => each.Value != Failures.GetValueOrDefault(each.Key)).Select(static each => each.Key)
+                .OrderBy(node => node == resource.Owner).LastOrDefault(LastSeenOn),
             Recorded = resource.Failures,
             IsExhausted = resource.State == ResourceState.Failed || (IsExhausted && resource.State != ResourceState.Running),
             Uptime = GetUptime(now),

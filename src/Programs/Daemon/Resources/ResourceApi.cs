@@ -47,6 +47,9 @@ internal sealed class ResourceApi(
     /// <summary>Returns the runner of the resources that clients serve, or null if this node has none.</summary>
     public Func<ConsumerResourceRunner?> GetConsumers { get; init; } = static () => null;
 
+    /// <summary>Reads the recent output of the named resources.</summary>
+    public RecentOutputSource ReadOutput { get; init; } = static (_, _, _) => Task.FromResult<Proto.RecentOutput?>(null);
+
     private ResourceSnapshot Current => operations.Current;
 
     public override Task<Proto.GetResourcesResponse> GetResources(Proto.GetResourcesRequest request, ServerCallContext context) =>
@@ -174,7 +177,7 @@ internal sealed class ResourceApi(
     public override Task<Proto.ExplainResourceResponse> ExplainResource(Proto.ExplainResourceRequest request, ServerCallContext context) =>
         Task.FromResult(mapper.Explain(Current, FindResources(request.Name)));
 
-    public override Task<Proto.GetResourceDetailsResponse> GetResourceDetails(
+    public override async Task<Proto.GetResourceDetailsResponse> GetResourceDetails(
         Proto.GetResourceDetailsRequest request, ServerCallContext context)
     {
         var known = Current;
@@ -184,7 +187,7 @@ internal sealed class ResourceApi(
             : mapper.Explain(known, new ColocationGroups(known.State.Resources).FindHead(named[0])).Nodes
                 .Where(static choice => choice.Possible).Select(static choice => new NodeId((ushort)choice.Node)).Order().ToList();
         var written = WrittenResource.FindRedacted(TextFileDecoder.Decode(ReadFile()), named[0].Spec.ConfiguredName);
-        return Task.FromResult(new Proto.GetResourceDetailsResponse
+        return new Proto.GetResourceDetailsResponse
         {
             Settings =
             {
@@ -201,7 +204,8 @@ internal sealed class ResourceApi(
                 }),
             },
             Promotable = { possible.ListPromotable().Select(static node => (uint)node.Value) },
-        });
+            RecentOutput = request.WithOutput ? await ReadOutput(known, named, context) : null,
+        };
     }
 
     public override async Task Serve(

@@ -56,8 +56,10 @@ public sealed class PageLoginTests
         await ActAsync(worker, "move=job", OK);
         Assert.DoesNotContain("move=job", await ReadOffersAsync("job"));
         await ActAsync(worker, "hold=job", OK);
-        await Eventually.HoldsAsync("the history has the action", ManagedCluster.WaitTimeout, async () =>
-            (await pages.Cluster.RunAsync(1, "history")).Contains("root (web page) ran `mbr resource hold job`", StringComparison.Ordinal));
+        foreach (var node in (int[])[1, 2, 3])
+            await Eventually.HoldsAsync($"the history of n{node} has the action", ManagedCluster.WaitTimeout, async () =>
+                (await pages.Cluster.RunAsync(node, "history"))
+                .Contains("root (web page) ran `mbr resource hold job` on n1", StringComparison.Ordinal));
         Assert.Equal(["release=job"], await ReadOffersAsync("job"));
         await ActAsync(worker, "release=job", OK);   // A held resource and its keeper would outlive the test.
 

@@ -1,0 +1,62 @@
+using Membership.Keeper.Fencing;
+using Membership.Keeper.Output;
+using Membership.Keeper.Processes;
+using Membership.Keeper.Systemd;
+
+namespace Membership.Keeper.Tests;
+
+/// <summary>Tests which lines of a run's output are shown, and that no part of a secret is among them.</summary>
+public class OutputRedactorTests
+{
+    private const string Secret = "Zq7/tr0ub4dor'X";
+
+    [Theory]
+    [InlineData($"login {Secret} refused", "login (hidden) refused")]
+    [InlineData("GET /?p=Zq7%2Ftr0ub4dor%27X", "GET /?p=(hidden)")]
+    [InlineData("login Zq\r\n7/tr0ub4dor'\nX refused", "login (hidden)|(hidden)|(hidden) refused")]
+    [InlineData("login Zq7/tr\u001b[1m0ub4dor'X", "login (hidden)")]
+    [InlineData("killed at Zq7/tr0", "killed at (hidden)")]
+    [InlineData("b4dor'X refused", "(hidden) refused")]
+    [InlineData("cannot reach postgres://app:unknown@db/shop", "cannot reach postgres://app:(hidden)@db/shop")]
+    [InlineData("dsn host=db password=unknown", "dsn host=db password=(hidden)")]
+    [InlineData("\tat Main\n\n\u001b[2Jok\n", @"    at Main|\u{1b}[2Jok")]
+    public void Secrets_are_hidden_and_the_rest_is_printable(string printed, string shown) =>
+        Assert.Equal(shown, string.Join('|', OutputRedactor.GetLastLines(printed, [Secret])));
+
+    [Fact]
+    public void Line_is_shortened_only_after_its_secret_has_been_hidden()
+    {
+        var line = Assert.Single(OutputRedactor.GetLastLines(new string('x', 297) + Secret, [Secret]));
+
+        Assert.Equal(new string('x', 297) + "(hi...", line);
+    }
+
+    [Fact]
+    public void Only_the_last_lines_are_shown() =>
+        Assert.Equal(
+            Enumerable.Range(81, 20).Select(static number => $"{number}"),
+            OutputRedactor.GetLastLines(string.Join('\n', Enumerable.Range(1, 100)), []));
+
+    [Fact]
+    public void Line_whose_beginning_has_left_the_buffer_is_omitted()
+    {
+        var text = OutputTail.Cut($"password=unknown{new string(' ', OutputTail.BytesMax - 10)}\nlast\n");
+
+        Assert.Equal(["membership-keeper: earlier output was omitted", "last"], OutputRedactor.GetLastLines(text, []));
+    }
+
+    [Fact]
+    public void Reason_hides_a_password_that_its_quotation_has_cut()
+    {
+        var quoted = ProgramOutput.Quote(new string('x', 290) + "correct-horse-battery");
+
+        Assert.EndsWith(
+            "x(hidden)...", SecretFile.Hide(quoted, """{"environment":{"DB_PASSWORD":"correct-horse-battery"}}"""),
+            StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Journal_entries_are_reversed_but_not_the_lines_of_one_entry() =>
+        Assert.Equal(
+            "a\u001b\nb\nc\n", JournalEntries.JoinMessages("""{"MESSAGE":"b\nc"}""" + "\nwarning\n" + """{"MESSAGE":[97,27]}"""));
+}
