@@ -264,7 +264,7 @@ internal sealed class HeldResources
     private RunExecutor CreateExecutor(Run run, StoredRun record, KeeperCommand.Start? command)
     {
         var (hold, started) = (new HoldFlag(record.IsOnHold), record.AsStarted());
-        var output = new RunOutput(() => run.Record.Settings);
+        var output = new RunOutput(() => RunSecrets.Read(run.Descriptor, run.Record.Settings));
         var resource = _factory.Create(started, hold, () => run.Record.Exclusive is not false, () => run.Record.ExpiryPolicy, output);
         resource.Find<IHoldsAddress>()?.OnAddressConflict(_scans.ReportWarnings);
         return new RunExecutor(run, record, resource, hold, _driver, _services)

@@ -91,6 +91,13 @@ internal sealed class FakeDaemonConnection : IAsyncDisposable
     public Task<KeeperEvent.Readiness> WaitForReadinessAsync(NotReadyResource[] expected) =>
         WaitForEventAsync<KeeperEvent.Readiness>(report => report.NotReady.SequenceEqual(expected));
 
+    /// <summary>Asks for a run's output. As in the daemon, a connection serves only one such request.</summary>
+    public async Task<KeeperEvent.Output> ReadOutputAsync(string name, bool failed)
+    {
+        Assert.True(await Connection.SendAsync(new KeeperCommand.ReadOutput(name, failed), default));
+        return await WaitForEventAsync<KeeperEvent.Output>();
+    }
+
     public Task<KeeperEvent.Running> WaitForRunningAsync(ulong hold) =>
         WaitForEventAsync<KeeperEvent.Running>(keeperEvent => keeperEvent.StartNumber == hold);
 

@@ -52,14 +52,20 @@ public class RecentOutputTests
     }
 
     [Fact]
-    public async Task Secret_files_of_an_agent_are_among_the_secrets_of_its_run()
+    public async Task Agent_has_its_output_without_the_content_of_its_secret_file()
     {
-        await using var keeper = await KeeperHarness.StartAsync();
-        var file = await WriteSecretAsync(keeper, "from-a-file");
+        await using var ocf = await OcfHarness.StartAsync();
+        ocf.Write("secret", "hunter2-hunter2\n");
+        ocf.Override("start", """
+            echo "cannot log in with $OCF_RESKEY_password"
+            exit 1
+            """);
 
-        var secrets = Output.RunSecrets.Read($$$"""{"parameters":{"passwd":"inline"},"secret_files":{"pin":"{{{file}}}"}}""");
+        await ocf.StartResourceAsync($$$"""{"secret_files":{"password":"{{{ocf.PathOf("secret")}}}"}}""");
+        var name = (await ocf.Daemon.WaitForStoppedAsync(1)).Name;
 
-        Assert.Equal(["from-a-file", "inline"], secrets);
+        var lines = (await ocf.Daemon.ReadOutputAsync(name, failed: true)).Lines;
+        Assert.Contains("cannot log in with (hidden)", lines);
     }
 
     [SystemdFact]
@@ -100,7 +106,6 @@ public class RecentOutputTests
     private static async Task<KeeperEvent.Output> ReadAsync(KeeperHarness keeper, bool failed)
     {
         await using var link = new FakeDaemonConnection(await KeeperConnection.ConnectAsync(keeper.Directory, default));
-        Assert.True(await link.Connection.SendAsync(new KeeperCommand.ReadOutput("web", failed), default));
-        return await link.WaitForEventAsync<KeeperEvent.Output>();
+        return await link.ReadOutputAsync("web", failed);
     }
 }

@@ -46,6 +46,8 @@ internal sealed class TestHost : IdealHost, INodeObserver
 
     public byte[]? LastTraceParent { get; private set; }
 
+    public List<byte[]> HostMessages { get; } = [];
+
     public long GroupMessageCount { get; private set; }
 
     public List<View> Views { get; } = [];
@@ -64,6 +66,8 @@ internal sealed class TestHost : IdealHost, INodeObserver
         var result = Core.JoinGroup(Now, session, 100 + session, group, this);
         return result.Status == GroupRequestStatus.Accepted ? result.Slot : throw new InvalidOperationException($"join: {result.Status}");
     }
+
+    public bool SendToHosts(ReadOnlySpan<byte> payload) => Core.SendToHosts(Now, payload, this);
 
     public SendResult Send(uint slot, ReadOnlySpan<byte> payload, DeliveryLevel level = DeliveryLevel.Agreed, byte[]? traceParent = null)
     {
@@ -90,6 +94,8 @@ internal sealed class TestHost : IdealHost, INodeObserver
             $"{change.Group}: {change.Reason} +({FormatMembers(change.Joined)}) -({FormatMembers(change.Left)}) = "
             + $"({FormatMembers(change.Members)})");
     }
+
+    void INodeObserver.HostMessageReceived(NodeId from, ReadOnlySpan<byte> message) => HostMessages.Add(message.ToArray());
 
     void INodeObserver.GroupMessage(in GroupDelivery message, ReadOnlySpan<byte> payload)
     {

@@ -5,8 +5,8 @@ namespace Membership.Keeper.Output;
 
 /// <summary>The recent output of one run. It is redacted only when it is read, so that a failover does not wait for that.</summary>
 /// <remarks>Thread-safe. Concurrent readers share one read, so a hung journal or secret file occupies only one thread.</remarks>
-/// <param name="getSettings">Returns the run's present settings.</param>
-internal sealed class RunOutput(Func<string> getSettings)
+/// <param name="readSecrets">Returns the secrets that the run's programs would receive now.</param>
+internal sealed class RunOutput(Func<List<string>> readSecrets)
 {
     private readonly Lock _gate = new();
     private readonly OutputTail _tail = new();
@@ -58,7 +58,7 @@ internal sealed class RunOutput(Func<string> getSettings)
 
     private List<string> CollectSecrets()
     {
-        var present = RunSecrets.Read(getSettings());
+        var present = readSecrets();
         lock (_gate)
         {
             _secrets.UnionWith(present);

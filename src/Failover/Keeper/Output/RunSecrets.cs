@@ -1,5 +1,5 @@
-using System.Text.Json;
 using Membership.Keeper.Fencing;
+using Membership.Keeper.Ocf;
 using Membership.Settings;
 using Membership.Settings.Agents;
 
@@ -9,26 +9,17 @@ namespace Membership.Keeper.Output;
 internal static class RunSecrets
 {
     /// <summary>Returns the passwords in the settings, and the present content of the secret files that they name.</summary>
-    /// <param name="settings">Valid settings of a resource of any type.</param>
-    public static List<string> Read(string settings)
+    /// <exception cref="ResourceException">The settings are invalid.</exception>
+    public static List<string> Read(ResourceDescriptor type, string settings)
     {
-        using var document = JsonDocument.Parse(settings);
-        var root = document.RootElement;
-        string[] files = [.. SecretReferences.ListFiles(settings), .. ListValues(root, "secret_file"), .. ListValues(root, "secret_files")];
+        var agent = type is ResourceDescriptor<OcfSettings> ? OcfSettingsRules.Parse(settings) : null;
+        List<string> files = [.. SecretReferences.ListFiles(settings), .. agent?.SecretFiles?.Values ?? []];
+        if (type is ResourceDescriptor<PostgresSettings>) files.Add(PostgresSettings.Parse(settings).SecretFile);
         return
         [
             .. SecretFile.ReadUsable(files),
             .. RepeatedSecrets.List(settings),
-            .. ListValues(root, "parameters").Where(static value => OcfParameters.IsSecret("", value)),
+            .. agent?.Parameters?.Values.Where(static value => OcfParameters.IsSecret("", value)) ?? [],
         ];
     }
-
-    /// <summary>Returns the value of a key, or all its values if it is a map.</summary>
-    private static IEnumerable<string> ListValues(JsonElement settings, string key) =>
-        !settings.TryGetProperty(key, out var value) ? [] : value.ValueKind switch
-        {
-            JsonValueKind.String => [value.ToString()],
-            JsonValueKind.Object => value.EnumerateObject().Select(static entry => entry.Value.ToString()),
-            _ => [],
-        };
 }
