@@ -104,6 +104,17 @@ public sealed class Forecast
         return (table.Describe(isLive: true) with { Position = _table.Position }, new Forecast(table, fenced));
     }
 
+    /// <summary>Returns the state at which the cluster would come to rest if nothing else happened.</summary>
+    /// <param name="quorum">The quorum state of the current view, which must be quorate.</param>
+    public FailoverState AtRest(QuorumState quorum)
+    {
+        var (table, simulation) = Simulate(quorum);
+        simulation.ExpireLeases();
+        table.Advance();
+        simulation.ComeToRest();
+        return table.Describe(isLive: true);
+    }
+
     /// <summary>Returns the rank that a member would have if these addresses lost their carrier there.</summary>
     public NodeRank GetRank(NodeId node, IEnumerable<string> withoutCarrier) => RankRule.GetRank(node, withoutCarrier);
 

@@ -130,6 +130,21 @@ public sealed class ForecastTests
     }
 
     [Fact]
+    public void State_at_rest_includes_a_failback_that_only_waits_for_its_delay()
+    {
+        var cluster = FailoverTestCluster.CreateFormed(2, "web prefer=1 failback=60s");
+        cluster.SetStandby(1);
+        cluster.RunForSeconds(1);
+        cluster.SetStandby(1, isOn: false);
+        cluster.RunForSeconds(1);
+
+        // Not null: there are resources.
+        var rest = cluster[1].Failover.Forecast!.AtRest(cluster.CreateQuorumState(cluster[1], cluster[1].View));
+
+        Assert.Equal(["web@2 Running", "web@1 Running"], [FormatStatus(cluster.StatusOf("web")), FormatStatus(rest.Resources.Single())]);
+    }
+
+    [Fact]
     public void Forecast_does_not_change_the_resource_table()
     {
         var cluster = FailoverTestCluster.CreateFormed(3, "db prefer=3 exclusive; web prefer=3");

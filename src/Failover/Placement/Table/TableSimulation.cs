@@ -187,7 +187,7 @@ internal sealed class TableSimulation(ResourceTable table, QuorumState quorum)
     }
 
     /// <summary>Completes everything that is under way, including failbacks that are only waiting for their delay.</summary>
-    private void ComeToRest()
+    public void ComeToRest()
     {
         CompleteTransitions();
         var failbacks = State.Catalog.Entries.Where(entry => entry.IsRunning && InstanceEvents.MayFailBack(Nodes, entry)).ToList();

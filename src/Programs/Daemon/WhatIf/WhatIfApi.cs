@@ -173,7 +173,11 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceHistory resourceStat
         var kept = DescribeRefusedStops(known.State, after).Concat(change?.ListNotes(now.ProtocolVersion) ?? []);
         response.ResourceNotes.Add(kept.Select(node.QuorumFormatter.Format));
         response.Notes.Add(response.ResourceNotes);
-        response.Changes.Add(ListPlacementChanges(known.State, after, scenario, fenced, pauses, change));
+        var unaffected = scenario.HasOnlyCommands && forecast is not null
+            ? CommandEffects.FindUnaffected(scenario.Operations, known.State.Resources, after.Resources, forecast.AtRest(state).Resources)
+            : [];
+        response.Changes.Add(
+            ListPlacementChanges(known.State, after, scenario, fenced, pauses, change).Where(each => !unaffected.Contains(each.Name)));
         return response;
     }
 

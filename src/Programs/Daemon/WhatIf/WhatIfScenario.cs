@@ -17,6 +17,9 @@ internal sealed record WhatIfScenario(
     IReadOnlyList<Operation> Operations,
     IReadOnlyList<string> Notes)
 {
+    /// <summary>True if nothing fails, returns or is reconfigured.</summary>
+    public bool HasOnlyCommands { get; private init; }
+
     /// <summary>The configuration file that all members would use, or null to keep the active configuration.</summary>
     public Proto.SupposedFile? ProposedFile { get; private init; }
 
@@ -52,9 +55,11 @@ internal sealed record WhatIfScenario(
         List<(NodeId One, NodeId Other)> paths = [];
         List<string> notes = [];
         var losesWitness = false;
+        var count = 0;
         Proto.SupposedFile? file = null;
         foreach (var supposition in suppositions)
         {
+            count++;
             switch (supposition.WhatCase)
             {
                 case Proto.Supposition.WhatOneofCase.Power: lost.Add(findNode(supposition.Power)); break;
@@ -96,6 +101,7 @@ internal sealed record WhatIfScenario(
 
         return new WhatIfScenario(lost, rejoining, losesWitness, operations, notes)
         {
+            HasOnlyCommands = operations.Count == count,
             ProposedFile = file,
             Pauses = pauses,
             NodesWithoutPower = withoutPower,
