@@ -1,5 +1,6 @@
 using System.Globalization;
 using Membership.Client;
+using Membership.Grpc.Unix;
 
 namespace Membership.Page;
 
@@ -11,7 +12,7 @@ internal sealed record CommandLine
 
         Serves the cluster's web page over HTTPS at api.login.listen. The unit membership-page runs this. See mbr-page(1).
 
-          --socket PATH     the daemon's Unix socket (default {DefaultSocket})
+          --socket PATH     the daemon's Unix socket (default {DaemonSocket.DefaultPath})
           --state-dir DIR   where to keep the generated certificate (default {DefaultStateDirectory})
           --timeout-ms N    how long to wait for the daemon to respond (default 3000)
           --help            print this help and exit
@@ -26,7 +27,6 @@ internal sealed record CommandLine
 
         """;
 
-    private const string DefaultSocket = "/run/membership/api.sock";
     private const string DefaultStateDirectory = "/var/lib/membership-page";
 
     public IReadOnlyList<string> Sockets { get; private init; } = [];
@@ -69,7 +69,7 @@ internal sealed record CommandLine
         if (line is { LocalPort: null } and ({ MayConfigure: true } or { IsDemo: true }))
             throw CreateError("--configure and --demo require --local");
         if (line is { IsDemo: false, Sockets.Count: > 1 }) throw CreateError("--socket is specified twice");
-        return line.Sockets.Count == 0 ? line with { Sockets = [DefaultSocket] } : line;
+        return line.Sockets.Count == 0 ? line with { Sockets = [DaemonSocket.DefaultPath] } : line;
 
         string ReadValue(string name) =>
             rest.TryDequeue(out var value) && value.Length > 0 ? value : throw CreateError($"{name} needs a value");
@@ -81,18 +81,29 @@ internal sealed record CommandLine
     }
 
     /// <summary>Creates a client for one of <see cref="Sockets"/>. Certificates and the daemon's user come from mbr's variables.</summary>
-    /// <exception cref="StartException">The address is invalid.</exception>
+    /// <exception cref="StartException">The address or the daemon's user is invalid.</exception>
     public MembershipClient CreateClient(string socket)
     {
-        var daemonUser = Environment.GetEnvironmentVariable("MBR_DAEMON_UID");
         var options = new MembershipClientOptions
         {
-            Endpoint = socket.Contains("://", StringComparison.Ordinal) && LocalPort is not null ? socket : Path.GetFullPath(socket),
-            TrustedServerUsers = uint.TryParse(daemonUser, NumberStyles.None, CultureInfo.InvariantCulture, out var user) ? [user] : [],
+            Endpoint = socket.Contains("://", StringComparison.Ordinal) && LocalPort is not null ? socket : DaemonSocket.ToEndpoint(socket),
+            TrustedServerUsers = ReadTrustedUsers(),
             CallTimeout = Timeout,
             ReconnectFor = TimeSpan.Zero,
         };
         return options.Check() is [var error, ..] ? throw CreateError(error.TrimEnd('.')) : MembershipClient.Create(options);
+    }
+
+    private static IReadOnlyCollection<uint> ReadTrustedUsers()
+    {
+        try
+        {
+            return DaemonSocket.ReadTrustedUsers(Environment.GetEnvironmentVariable);
+        }
+        catch (FormatException error)
+        {
+            throw CreateError(error.Message);
+        }
     }
 
     private static StartException CreateError(string problem) => new(ExitCode.Usage, $"{problem}; see membership-page --help");

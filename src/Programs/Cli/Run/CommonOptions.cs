@@ -7,7 +7,7 @@ namespace Membership.Cli.Run;
 internal static class CommonOptions
 {
     /// <summary>The daemon socket used when neither <c>--socket</c> nor <c>MBR_SOCKET</c> is set.</summary>
-    public const string DefaultSocket = "/run/membership/api.sock";
+    public const string DefaultSocket = DaemonSocket.DefaultPath;
 
     /// <summary>The name of the option that selects the daemon.</summary>
     public const string SocketOptionName = "--socket";

@@ -33,20 +33,21 @@ internal sealed class DaemonConnector(Func<string, string?> environment) : IDaem
         var socket = options.Endpoint;
         await SocketProbe.ConnectAsync(
             socket, $"{Environment.UserName} (uid {UnixPeer.OwnUserId.ToString(CultureInfo.InvariantCulture)})", cancellationToken);
-        return MembershipClient.Create(
-            options with { Endpoint = socket.StartsWith('/') ? socket : $"./{socket}", TrustedServerUsers = trusted });
+        return MembershipClient.Create(options with { Endpoint = DaemonSocket.ToEndpoint(socket), TrustedServerUsers = trusted });
     }
 
     public int? GetListenerProcessId(string socket) => RemoteDaemonProbe.IsRemote(socket) ? null : SocketProbe.GetListenerProcessId(socket);
 
-    private uint[] ReadTrustedUsers()
+    private IReadOnlyCollection<uint> ReadTrustedUsers()
     {
-        if (environment("MBR_DAEMON_UID") is not { Length: > 0 } text)
-            return [];
-        return uint.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var user)
-            ? [user]
-            : throw new CliException(ErrorCatalogue.InvalidCommandLine,
-                ("problem", $"MBR_DAEMON_UID is \"{text}\", which is not a numeric user ID"),
-                ("help", "id -u membershipd for the user ID"));
+        try
+        {
+            return DaemonSocket.ReadTrustedUsers(environment);
+        }
+        catch (FormatException error)
+        {
+            throw new CliException(
+                ErrorCatalogue.InvalidCommandLine, ("problem", error.Message), ("help", "id -u membershipd for the user ID"));
+        }
     }
 }
