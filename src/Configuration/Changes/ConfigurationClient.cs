@@ -98,11 +98,15 @@ public class ConfigurationClient(MembershipClient daemon, TimeSpan timeout, Time
     }
 
     /// <summary>Returns the files of a stored version with their secrets, or null if this node lacks it.</summary>
-    public async Task<BundleContent?> FindBundleAsync(ulong version, CancellationToken cancellationToken)
+    public Task<BundleContent?> FindBundleAsync(ulong version, CancellationToken cancellationToken) =>
+        FindBundleAsync(version, includeSecrets: true, cancellationToken);
+
+    /// <summary>Returns the files of a stored version, or null if this node lacks it.</summary>
+    public async Task<BundleContent?> FindBundleAsync(ulong version, bool includeSecrets, CancellationToken cancellationToken)
     {
         try
         {
-            var bundle = await ReadBundleAsync(version, includeSecrets: true, cancellationToken);
+            var bundle = await ReadBundleAsync(version, includeSecrets, cancellationToken);
             return new BundleContent(
                 bundle.File.ToByteArray(), bundle.Secrets.ToDictionary(each => each.Key, each => each.Value.ToByteArray()));
         }

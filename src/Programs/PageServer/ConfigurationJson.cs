@@ -90,7 +90,8 @@ internal sealed record DraftOutcome(string Result, bool Pending = false) : IPage
 /// <summary>The versions that this node stores, newest first.</summary>
 internal sealed record PageVersions(ulong Installed, IEnumerable<PageVersion> Versions) : IPageJson;
 
-internal sealed record PageVersion(ulong Version, string Author, long At);
+/// <param name="Change">What the version has changed, in one line. Empty if this node lacks the version before.</param>
+internal sealed record PageVersion(ulong Version, string Author, long At, string Change);
 
 /// <param name="Lines">The changes from the version before, with passwords hidden. Null if this node lacks that version.</param>
 internal sealed record PageVersionFile(string Text, IEnumerable<DraftLine>? Lines) : IPageJson;

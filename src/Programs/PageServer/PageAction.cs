@@ -13,7 +13,7 @@ internal sealed record PageAction(string Command, Func<MembershipClient, Cancell
     /// <summary>The time that fence devices get to respond, as for <c>mbr fence test</c>.</summary>
     private static readonly TimeSpan FenceTestTime = TimeSpan.FromMinutes(1);
 
-    /// <summary>Whether the page shows a what-if result first. The action is then refused if the cluster has changed since.</summary>
+    /// <summary>Whether the page shows a what-if result first. The action is then refused if its effect has changed since.</summary>
     public bool IsSimulated { get; private init; }
 
     /// <summary>Returns the actions among the query's parameters, such as <c>hold=web</c> or <c>drain=lb/10.0.0.1</c>.</summary>
@@ -64,6 +64,7 @@ internal sealed record PageAction(string Command, Func<MembershipClient, Cancell
         await using var patient = daemon.WithExtraTime(FenceTestTime);
         var test = await patient.Fencing.TestAsync(node, cancellationToken);
         var reason = $"{test.Reason.TrimEnd('.')}.{(test.Silent.Length > 0 ? $" But {test.Silent.TrimEnd('.')}." : "")}";
+        reason = reason.Replace('`', '\'');   // It quotes the fence agent, and the page shows text in backticks as a command.
         return test.Answer is PowerAnswer.On or PowerAnswer.Off
             ? $"{name} is {(test.Answer == PowerAnswer.On ? "on" : "off")} according to its fence devices: {reason}"
             : throw new RefusedRequestException(System.Net.HttpStatusCode.Conflict, $"The fence devices of {name} do not respond: {reason}");

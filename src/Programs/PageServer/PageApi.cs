@@ -13,6 +13,9 @@ internal sealed class PageApi(TimeSpan timeout, bool mayConfigure)
 {
     private const uint ResourceEventsMax = 6;
 
+    /// <summary>The time that the daemon gets to fetch a resource's output from another node.</summary>
+    private static readonly TimeSpan OutputFetchTime = TimeSpan.FromSeconds(10);
+
     private readonly PageRoutes _common = new(DaemonPageSource.Serializer, CancellationToken.None);
 
     public bool MayConfigure => mayConfigure;
@@ -40,14 +43,34 @@ internal sealed class PageApi(TimeSpan timeout, bool mayConfigure)
         var table = await daemon.Resources.ListAsync(cancellationToken);
         var actions = PageAction.ParseAll(request.ListParameters(), table);
         if (actions.Count == 0) throw new RefusedRequestException(HttpStatusCode.BadRequest, "the request names no action");
-        if (actions.Exists(static action => action.IsSimulated)
-            && ($"{table.Era}" != request.GetText("era") || $"{table.Place}" != request.GetText("place")))
+        if (actions.Exists(static action => action.IsSimulated) && !await HasSameEffectAsync(daemon, request, table, cancellationToken))
             throw new RefusedRequestException(
-                HttpStatusCode.Conflict, "The cluster has changed since this what-if result was computed. Run the what-if again.");
+                HttpStatusCode.Conflict, "The cluster has changed, and the earlier what-if result no longer holds. Nothing was done.");
         var result = "";
         // A tab that is closed meanwhile does not leave the actions half done.
         foreach (var action in actions) result = await action.Run(daemon, CancellationToken.None);
         return result;
+    }
+
+    /// <summary>Simulates the action again. A request with only a log position needs the cluster to be at that position.</summary>
+    private static async Task<bool> HasSameEffectAsync(
+        MembershipClient daemon, HttpRequest request, ResourceTable table, CancellationToken cancellationToken)
+    {
+        if (ActionEffect.FindDigest(request.GetText("place")) is not { } shown)
+            return $"{table.Era}" == request.GetText("era") && $"{table.Place}" == request.GetText("place");
+        var scenario = WhatIfQueryParser.Parse(request.ListParameters());
+        return ActionEffect.GetDigest(scenario, await daemon.WhatIf.SimulateAsync(scenario.Suppositions, cancellationToken)) == shown;
+    }
+
+    /// <summary>Has a route of its own, so that a node that does not respond cannot delay the actions of a resource.</summary>
+    private static async Task<PageOutput> ReadOutputAsync(MembershipClient daemon, string name, CancellationToken cancellationToken)
+    {
+        await using var patient = daemon.WithExtraTime(OutputFetchTime);
+        var request = new GetResourceDetailsRequest { Name = name, WithOutput = true };
+        var details = await patient.CallAsync(
+            "Reading the output", call => patient.RawResourceService.GetResourceDetailsAsync(request, call), cancellationToken);
+        var output = details.RecentOutput ?? new RecentOutput();
+        return new PageOutput(output.NodeName, output.Lines, output.Unavailable, output.Failed);
     }
 
     private static async Task<PageDetails> DescribeResourceAsync(MembershipClient daemon, string name, CancellationToken cancellationToken)
@@ -73,6 +96,7 @@ internal sealed class PageApi(TimeSpan timeout, bool mayConfigure)
         (request.Method, request.Path.Value) switch
         {
             ("GET", "/resource") => await DescribeResourceAsync(daemon, request.GetText("name"), cancellationToken),
+            ("GET", "/output") => await ReadOutputAsync(daemon, request.GetText("name"), cancellationToken),
             ("GET", "/node") => await DescribeNodeAsync(daemon, request.FindNumber("id"), cancellationToken),
             ("GET", "/groups") => await ApplicationViews.ListGroupsAsync(daemon, request.GetText("prefix"), cancellationToken),
             ("GET", "/locks") => await ApplicationViews.ListLocksAsync(daemon, request.GetText("prefix"), cancellationToken),

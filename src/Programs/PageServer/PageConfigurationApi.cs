@@ -47,11 +47,17 @@ internal sealed class PageConfigurationApi(ConfigurationClient client, EditBase 
         }
     }
 
+    /// <summary>The summaries leave out the secret files, which a browser's session cannot read.</summary>
     private static async Task<PageVersions> ListVersionsAsync(ConfigurationClient client, CancellationToken cancellationToken)
     {
         var state = await client.GetStateAsync(cancellationToken);
+        Dictionary<ulong, BundleContent?> files = [];
+        foreach (var number in state.Stored.SelectMany(static each => (ulong[])[each.Version, each.Version - 1]).Distinct())
+            files[number] = await client.FindBundleAsync(number, includeSecrets: false, cancellationToken);
         return new(
-            state.InstalledVersion, state.Stored.Select(static each => new PageVersion(each.Version, each.Author, each.StoredUnixMs)));
+            state.InstalledVersion,
+            state.Stored.Select(each => new PageVersion(
+                each.Version, each.Author, each.StoredUnixMs, ChangeSummary.Describe(files[each.Version - 1], files[each.Version]))));
     }
 
     private static async Task<PageVersionFile> ReadVersionAsync(

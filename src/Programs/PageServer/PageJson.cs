@@ -27,6 +27,9 @@ internal sealed record PageLocation(string Name, string Url);
 internal sealed record PageDetails(IEnumerable<string[]> Settings, IEnumerable<PageEvent> Events, IEnumerable<PageOffer> Offers)
     : IPageJson;
 
+/// <summary>The recent output of a resource, as in <see cref="RecentOutput"/>. All fields are empty if there is none.</summary>
+internal sealed record PageOutput(string Node, IEnumerable<string> Lines, string Unavailable, bool Failed) : IPageJson;
+
 internal static class PageJson
 {
     public static Task SendAsync(this HttpContext context, IPageJson json) =>
@@ -39,6 +42,7 @@ internal static class PageJson
     RespectNullableAnnotations = true, RespectRequiredConstructorParameters = true)]
 [JsonSerializable(typeof(PageSession))]
 [JsonSerializable(typeof(PageDetails))]
+[JsonSerializable(typeof(PageOutput))]
 [JsonSerializable(typeof(PageListing<PageGroup>))]
 [JsonSerializable(typeof(PageListing<PageLock>))]
 [JsonSerializable(typeof(PageListing<PageCheckpoint>))]

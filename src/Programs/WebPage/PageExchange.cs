@@ -50,9 +50,11 @@ public static class PageExchange
 
     public static Task SendJsonAsync(this HttpContext context, string json) => context.SendAsync(json, "application/json; charset=utf-8");
 
-    public static async Task SendAsync(this HttpContext context, string text, string type)
+    public static Task SendAsync(this HttpContext context, string text, string type) =>
+        context.SendAsync(Encoding.UTF8.GetBytes(text), type);
+
+    public static async Task SendAsync(this HttpContext context, ReadOnlyMemory<byte> bytes, string type)
     {
-        var bytes = Encoding.UTF8.GetBytes(text);
         (context.Response.ContentType, context.Response.ContentLength) = (type, bytes.Length);
         if (!HttpMethods.IsHead(context.Request.Method)) await context.Response.Body.WriteAsync(bytes, context.RequestAborted);
     }

@@ -73,15 +73,17 @@ internal sealed record PageNode(
         showsReasons ? node.Addresses : []);
 }
 
+/// <param name="Outlook">One of serving, idle, until and needs. Empty if the daemon reports none.</param>
 internal sealed record PageResource(
     string Name, string Type, string State, uint Owner, string With, string CopyOf, bool Stopped, bool Held, bool NeedsOperator,
-    string Reason, string Address, IEnumerable<PageNotReady> NotReady, PageCopy? Copy)
+    string Reason, string Address, IEnumerable<PageNotReady> NotReady, PageCopy? Copy, string Outlook)
 {
     public static PageResource From(ResourceStatus resource, bool showsReasons) => new(
         resource.Name, resource.Type, resource.State.ToString().ToLowerInvariant(), resource.Owner, resource.With, resource.CopyOf,
         resource.Stopped, resource.Held, resource.NeedsOperator, showsReasons ? resource.Reason : "", showsReasons ? resource.Address : "",
         resource.NotReady.Select(node => new PageNotReady(node.Node, node.Code, showsReasons ? node.Reason : "")),
-        resource.Copy is { } copy ? PageCopy.From(resource.CopyOf, copy) : null);
+        resource.Copy is { } copy ? PageCopy.From(resource.CopyOf, copy) : null,
+        resource.Outlook?.Kind.ToString().ToLowerInvariant() ?? "");
 }
 
 internal sealed record PageNotReady(uint Node, string Code, string Reason);

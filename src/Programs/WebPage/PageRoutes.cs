@@ -39,9 +39,9 @@ public sealed class PageRoutes(WebPageJsonSerializer json, CancellationToken sto
     /// <summary>Serves one of the static files, which need no login. Returns false if the request is for something else.</summary>
     public static async Task<bool> TryServeFileAsync(HttpContext context)
     {
-        if (context.Request.Method is not ("GET" or "HEAD") || WebPageFiles.Find(context.Request.Path.Value ?? "") is not var (text, type))
+        if (context.Request.Method is not ("GET" or "HEAD") || WebPageFiles.Find(context.Request.Path.Value ?? "") is not { } file)
             return false;
-        await context.SendAsync(text, type);
+        await context.SendAsync(file.Content, file.Type);
         return true;
     }
 
@@ -64,8 +64,10 @@ public sealed class PageRoutes(WebPageJsonSerializer json, CancellationToken sto
                 await context.SendJsonAsync(json.SerializeHistory(history));
                 break;
             case ("GET", "/whatif"):
-                var (outcome, command) = await source.SimulateAsync(via, request.ListParameters(), cancellationToken);
-                await context.SendJsonAsync(json.SerializeSimulation(outcome, command));
+                var query = request.ListParameters();
+                var (outcome, command) = await source.SimulateAsync(via, query, cancellationToken);
+                var effect = command.Length > 0 ? ActionEffect.GetDigest(WhatIfQueryParser.Parse(query), outcome) : "";
+                await context.SendJsonAsync(json.SerializeSimulation(outcome, command, effect));
                 break;
             default:
                 if (!await TryServeFileAsync(context))

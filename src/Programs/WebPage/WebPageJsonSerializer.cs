@@ -59,8 +59,9 @@ public sealed class WebPageJsonSerializer(bool showsReasons)
 
     /// <summary>Serializes the result of a what-if simulation.</summary>
     /// <param name="command">The command that would carry out the scenario, or empty if it cannot be carried out from here.</param>
-    public string SerializeSimulation(SimulateResponse simulation, string command = "") =>
-        JsonSerializer.Serialize(PageSimulation.From(simulation, command, showsReasons), Types.PageSimulation);
+    /// <param name="effect">With a command, the digest of its effect.</param>
+    public string SerializeSimulation(SimulateResponse simulation, string command = "", string effect = "") =>
+        JsonSerializer.Serialize(PageSimulation.From(simulation, command, effect, showsReasons), Types.PageSimulation);
 
     public string SerializeHistory(GetHistoryResponse history) => JsonSerializer.Serialize(
         new PageHistory(history.Events.Select(each => PageEvent.From(showsReasons ? each : Redaction.Redact(each)))), Types.PageHistory);

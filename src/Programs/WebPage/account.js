@@ -1,8 +1,7 @@
 // The bar with the cluster's name, the views and the user, and the screen of a browser that is not logged in.
 import { $, act, breakable, button, capitalize, clock, fill, h, rich } from './dom.js';
-import { openEditor } from './editor.js';
 import { continueAt, listNodes, logIn, logOut, refusal, session } from './session.js';
-import { showView, view } from './views.js';
+import { mayView, showView, view } from './views.js';
 
 /** @type {string | null} */
 let shownRefusal = null;
@@ -17,7 +16,7 @@ export function drawAccount(cluster, silentNode) {
   fill($('account'),
     cluster ? [
       h('strong', { id: 'cluster-name' }, breakable(cluster)), drawView('Cluster', 'cluster'), drawView('Services', 'services'),
-      session && drawView('Groups and locks', 'applications'), session?.configure && drawView('Configuration', 'configuration', openEditor),
+      drawView('Groups and locks', 'applications'), drawView('Configuration', 'configuration'),
     ] : null,
     others.map(node => act(`Continue at ${node.name}`, () => continueAt(node.url))),
     session?.user ? [h('span', { class: 'dim' }, `${session.user}, role ${session.role}, until ${clock(session.expires)}`), act('Log out', logOut)] : null);
@@ -26,10 +25,9 @@ export function drawAccount(cluster, silentNode) {
 /**
  * @param {string} label
  * @param {import('./views.js').View} target
- * @param {() => unknown} show
  */
-const drawView = (label, target, show = () => showView(target)) =>
-  button(label, { class: 'act view', 'aria-pressed': `${view === target}`, onclick: show }, label);
+const drawView = (label, target) =>
+  mayView(target) && button(label, { class: 'act view', 'aria-pressed': `${view === target}`, onclick: () => showView(target) }, label);
 
 /** Shows or removes the screen that asks for a login. */
 export function drawRefusal() {

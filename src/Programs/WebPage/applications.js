@@ -1,5 +1,6 @@
 // Process groups, locks and checkpoints. Applications choose their names, so these are never parsed, not even for quotations.
 import { $, capitalize, fill, h } from './dom.js';
+import { nameOf, via } from './picture.js';
 import { send } from './session.js';
 
 /** @typedef {{ first: { node: number, client: string, detail: string }[], count: number }} Parties */
@@ -7,18 +8,9 @@ import { send } from './session.js';
 /** @typedef {{ name: string, holders: Parties, waiters: Parties }} Lock */
 /** @typedef {{ name: string, version: string, token: string, bytes: number, value: string, may_be_stale: boolean }} Checkpoint */
 
-/**
- * @typedef {object} Page
- * @property {(id: number) => string} nameOf
- * @property {(separator: string) => string} via The part of a query that names the node on the screen.
- */
-
 const READ_AGAIN_MS = 2000;
 const ANSWER_WAIT_MS = 10_000;
 const prefix = /** @type {HTMLInputElement} */ ($('prefix'));
-
-/** @type {Page} */
-let page;
 
 const lists = [
   createList('groups', 'Process groups', ['Group', 'Members'], /** @param {Group} group */ group => [drawParties(group.members)]),
@@ -27,11 +19,6 @@ const lists = [
 ];
 
 prefix.addEventListener('input', drawApplications);
-
-/** @param {Page} given */
-export function connectApplications(given) {
-  page = given;
-}
 
 /** Reads each list again if it is stale, and draws it if it has changed. */
 export function drawApplications() {
@@ -65,7 +52,7 @@ function createList(id, title, columns, drawCells) {
     const wanted = prefix.value;
     if (isReading || wanted === last.prefix && performance.now() - last.at < READ_AGAIN_MS) return;
     isReading = true;
-    const answer = await send(`${id}?prefix=${encodeURIComponent(wanted)}${page.via('&')}`, { signal: AbortSignal.timeout(ANSWER_WAIT_MS) });
+    const answer = await send(`${id}?prefix=${encodeURIComponent(wanted)}${via('&')}`, { signal: AbortSignal.timeout(ANSWER_WAIT_MS) });
     isReading = false;
     const isChanged = answer.text !== last.text || wanted !== last.prefix;
     last = { prefix: wanted, text: answer.text, at: performance.now() };
@@ -78,7 +65,7 @@ function createList(id, title, columns, drawCells) {
 function drawParties({ first, count }) {
   if (!count) return h('span', { class: 'dim' }, 'none');
   return h('ul', {},
-    first.map(({ node, client, detail }) => h('li', {}, h('strong', {}, page.nameOf(node)), ` ${client}`, detail ? h('div', { class: 'dim' }, detail) : null)),
+    first.map(({ node, client, detail }) => h('li', {}, h('strong', {}, nameOf(node)), ` ${client}`, detail ? h('div', { class: 'dim' }, detail) : null)),
     count > first.length && h('li', { class: 'dim' }, `and ${count - first.length} more`));
 }
 

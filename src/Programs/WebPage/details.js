@@ -1,5 +1,7 @@
 // The settings, the recent events and the actions of a resource or a node. The server decides which actions are offered.
-import { $, act, announce, breakable, button, capitalize, clock, h, rich } from './dom.js';
+import { $, act, announce, breakable, button, capitalize, clock, eventText, h, rich, verbatim } from './dom.js';
+import { redraw } from './pacing.js';
+import { cluster, via } from './picture.js';
 import { may, send } from './session.js';
 
 /**
@@ -15,33 +17,28 @@ import { may, send } from './session.js';
 /**
  * @typedef {object} Details
  * @property {[string, string][]} settings
- * @property {{ at: number, text: string, reason: string, failure: boolean }[]} events
+ * @property {{ at: number, kind: string, text: string, reason: string, failure: boolean }[]} events
  * @property {Offer[]} offers
  */
 
-/**
- * @typedef {object} Page
- * @property {() => void} draw
- * @property {() => string} getClusterName
- * @property {(query: string, title: string, effect: string) => void} suppose Shows the what-if result of an action.
- * @property {(separator: string) => string} via The part of a query that names the node on the screen.
- */
+/** @typedef {(query: string, title: string, effect: string) => void} Suppose Shows the what-if result of an action. */
 
 /** Settings and failures can change without a new picture of the cluster. */
 const READ_AGAIN_MS = 5000;
+const ANSWER_WAIT_MS = 10_000;
 
-/** @type {Page} */
-let page;
+/** @type {Suppose} */
+let suppose;
 
-/** @type {{ path: string, details?: Details, problem?: string, staleAt: number } | null} */
+/** @type {{ path: string, details?: Details, problem?: string, staleAt: number, isReading: boolean } | null} */
 let shown = null;
 
 /** @type {{ title: string, offer?: Offer, text?: string, isBad?: boolean } | null} An action that awaits confirmation, or its result. */
 let notice = null;
 
-/** @param {Page} given */
+/** @param {Suppose} given */
 export function connectDetails(given) {
-  page = given;
+  suppose = given;
 }
 
 /** Has the details read again when they are next drawn. */
@@ -64,36 +61,38 @@ export const hasNotice = () => notice !== null;
  */
 export function choose(offer) {
   notice = offer.command ? { title: offer.title, offer } : null;
-  if (offer.command) page.draw();
-  else page.suppose(offer.query, offer.title, offer.effect);
+  if (offer.command) redraw();
+  else suppose(offer.query, offer.title, offer.effect);
   $('side').focus();
 }
 
 /**
- * Carries an action out, and shows its result.
+ * Carries an action out, and shows its result. Returns the answer, or null if the user has turned to something else meanwhile.
  * @param {string} query
  * @param {string} title
  */
 export async function run(query, title) {
-  notice = { title, text: 'Waiting for the cluster …' };
-  page.draw();
-  const answer = await send(`do?${query}${page.via('&')}`, { method: 'POST' });
+  const waiting = notice = { title, text: 'Waiting for the cluster …' };
+  redraw();
+  const answer = await send(`do?${query}${via('&')}`, { method: 'POST' });
   const text = answer.status ? answer.text : 'The node did not respond. The history shows whether the action was carried out.';
+  const isAwaited = notice === waiting;
   notice = { title, text, isBad: !answer.ok };
   announce(text);
   expireDetails();
-  page.draw();
+  redraw();
+  return isAwaited ? answer : null;
 }
 
 export function drawNotice() {
   if (!notice) return null;
   const { title, offer, text, isBad } = notice;
-  const close = () => { closeNotice(); page.draw(); };
-  return h('section', { class: `notice${isBad ? ' bad' : ''}` }, h('h2', {}, offer ? `Confirm in ${page.getClusterName()}` : isBad ? 'Failed' : 'Action'),
+  const close = () => { closeNotice(); redraw(); };
+  return h('section', { class: `notice${isBad ? ' bad' : ''}` }, h('h2', {}, offer ? `Confirm in ${cluster.cluster}` : isBad ? 'Failed' : 'Action'),
     offer
       ? [h('h3', {}, title), h('p', {}, offer.effect), h('p', {}, h('code', {}, offer.command)),
         button('do it', { class: 'act do', onclick: () => run(offer.query, title) }, offer.label)]
-      : h('p', {}, rich(text ?? '')),
+      : h('p', {}, (isBad ? verbatim : rich)(text ?? '')),
     h('div', { class: 'acts' }, act(offer ? 'Cancel' : 'Close', close)));
 }
 
@@ -101,20 +100,22 @@ export function drawNotice() {
  * Draws what is known, and reads the details if they are missing or stale.
  * @param {string} path Such as `resource?name=web`.
  * @param {string} subject The name for the headings.
+ * @param {unknown} [explanation] Follows the actions, so that they keep their place when it changes.
  */
-export function drawDetails(path, subject) {
-  if (shown?.path !== path || performance.now() >= shown.staleAt) read(path);
-  if (!shown?.details) return h('p', { class: 'dim' }, shown?.problem ?? 'Loading …');
+export function drawDetails(path, subject, explanation) {
+  if (shown?.path !== path || !shown.isReading && performance.now() >= shown.staleAt) read(path);
+  if (!shown?.details) return [h('p', { class: 'dim' }, shown?.problem ?? 'Loading …'), explanation];
   const { settings, events } = shown.details;
   const offers = shown.details.offers.filter(offer => may(offer.role));
   return [
     offers.length > 0 && [h('h2', {}, `Actions for ${subject}`),
       h('div', { class: 'acts' }, offers.map(offer => button(offer.query, { class: 'act', onclick: () => choose(offer) }, offer.label)))],
+    explanation,
     settings.length > 0 && [h('h2', {}, `Settings of ${subject}`), h('table', { class: 'settings' },
       settings.map(([key, value]) => h('tr', {}, h('th', { scope: 'row' }, breakable(key)), h('td', {}, h('code', {}, value)))))],
     events.length > 0 && [h('h2', {}, `Recent events of ${subject}`), h('ul', { class: 'recent' }, events.toReversed().map(event =>
-      h('li', { class: event.failure && 'bad' }, h('span', { class: 'dim' }, `${clock(event.at)} `), rich(event.text),
-        event.failure && event.reason && h('span', { class: 'dim' }, rich(` · ${event.reason}`)))))],
+      h('li', { class: event.failure && 'bad' }, h('span', { class: 'dim' }, `${clock(event.at)} `), eventText(event),
+        event.failure && event.reason && h('span', { class: 'dim' }, verbatim(` · ${event.reason}`)))))],
   ];
 }
 
@@ -139,10 +140,11 @@ export function drawServerAction(balancer, { name, mode }) {
 
 /** @param {string} path */
 async function read(path) {
-  const reading = { path, details: shown?.path === path ? shown.details : undefined, staleAt: performance.now() + READ_AGAIN_MS };
+  const details = shown?.path === path ? shown.details : undefined;
+  const reading = { path, details, staleAt: performance.now() + READ_AGAIN_MS, isReading: true };
   shown = reading;
-  const answer = await send(path + page.via('&'));
+  const answer = await send(path + via('&'), { signal: AbortSignal.timeout(ANSWER_WAIT_MS) });
   if (shown !== reading) return;
-  shown = { ...shown, details: answer.ok ? JSON.parse(answer.text) : undefined, problem: answer.text };
-  page.draw();
+  shown = { ...shown, details: answer.ok ? JSON.parse(answer.text) : undefined, problem: answer.text, isReading: false };
+  redraw();
 }

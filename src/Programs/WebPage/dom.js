@@ -74,9 +74,21 @@ export const findControl = (name, within = document) =>
 
 /**
  * Messages quote commands and keys in backticks. These become code elements, whose content is still only text.
- * @param {string} text
+ * @param {string} text Must not quote a program, whose output could otherwise pass for the product's advice.
  */
 export const rich = text => text.split(QUOTED).map((part, index) => index % 2 ? h('code', {}, part) : part);
+
+/**
+ * Shows a text that may quote a program, such as a reason or the text of a problem, exactly as it is.
+ * @param {string} text
+ */
+export const verbatim = text => h('span', { class: 'verbatim' }, text);
+
+/**
+ * Only the events of operators quote commands.
+ * @param {{ kind: string, text: string }} event
+ */
+export const eventText = ({ kind, text }) => kind === 'operator' ? rich(text) : verbatim(text);
 
 /** @param {string} text */
 export const plain = text => text.replace(QUOTED, '$1');

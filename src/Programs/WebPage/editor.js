@@ -1,8 +1,11 @@
 // The configuration view. The browser keeps a draft of the file, which the node edits, tries and applies as the commands do.
-import { $, act, announce, breakable, button, capitalize, fill, h, rich } from './dom.js';
+import { $, act, announce, button, capitalize, fill, h, rich } from './dom.js';
 import { drawFile } from './file.js';
 import { drawForecast, drawLines } from './forecast.js';
 import { drawForm } from './form.js';
+import { coalesce } from './pacing.js';
+import { cluster } from './picture.js';
+import { drawResourceList } from './resources.js';
 import { send, session } from './session.js';
 import { drawVersions } from './versions.js';
 import { showView } from './views.js';
@@ -25,29 +28,28 @@ let forecastState = 'none';
 
 /** Counts the changes of the right panel, so that a late forecast cannot replace newer content. */
 let turn = 0;
-let getClusterName = () => '';
+
+/** The answer from which the forecast on the screen was drawn. */
+let shownForecast = '';
 
 const isChanged = () => draft !== null && draft.text !== installedText;
 
-/** @param {() => string} clusterName */
-export function connectEditor(clusterName) {
-  getClusterName = clusterName;
-  addEventListener('beforeunload', event => { if (session && isChanged()) event.preventDefault(); });
-}
+addEventListener('beforeunload', event => { if (session && isChanged()) event.preventDefault(); });
 
+/** Reads the installed file, unless the tab has a changed draft. */
 export async function openEditor() {
-  showView('configuration');
   if (!isChanged()) await load();
 }
 
 /** Computes the forecast again, because the cluster has changed. */
-export function refreshForecast() {
-  if (forecastState === 'shown') tryDraft();
-}
+export const refreshForecast = coalesce(async () => {
+  if (forecastState === 'shown') await tryDraft();
+});
 
 /** @param {...unknown} content */
 function showResult(...content) {
   turn++;
+  shownForecast = '';
   fill($('review'), h('h2', {}, 'Check and apply'), content);
 }
 
@@ -79,16 +81,10 @@ function drawDraft(...content) {
 }
 
 function drawResources() {
-  /** @param {Resource} resource */
-  const drawRow = resource => h('li', {},
-    h('div', {}, h('b', {}, breakable(resource.name)), ` ${resource.type}`,
-      h('div', { class: 'dim' }, h('code', {}, resource.summary))),
-    button(`change ${resource.name}`, { class: 'act', 'aria-label': `Change ${resource.name}`, onclick: () => openForm(resource) }, 'Change'),
-    button(`remove ${resource.name}`, { class: 'act', 'aria-label': `Remove ${resource.name}`, onclick: () => remove(resource) }, 'Remove'));
   drawDraft(
     h('div', { class: 'acts' }, act('Add a resource', () => openForm(null)), act('Edit the file', () => openFile()), act('Versions', openVersions),
       isChanged() && act('Discard the draft', load)),
-    draft?.resources.length ? h('ul', { class: 'resources' }, draft.resources.map(drawRow)) : h('p', {}, 'The draft has no resources.'));
+    drawResourceList(draft?.resources ?? [], openForm, remove));
 }
 
 /** @param {Resource | null} resource */
@@ -194,6 +190,7 @@ async function save(edit) {
 }
 
 async function tryAndShow() {
+  forecastState = 'none';
   showResult(h('p', { class: 'dim' }, 'Simulating …'));
   await tryDraft();
   $('review').focus();
@@ -202,13 +199,14 @@ async function tryAndShow() {
 async function tryDraft() {
   const ownTurn = ++turn;
   const answer = await post('try');
-  if (turn !== ownTurn) return;
+  if (turn !== ownTurn || answer.text === shownForecast) return;
   forecastState = 'shown';
   if (!answer.ok) return showProblem(answer);
   const forecast = /** @type {import('./forecast.js').Forecast} */ (JSON.parse(answer.text));
   const canApply = !forecast.errors.length && !forecast.unchanged;
   showResult(drawForecast(forecast, openFile),
-    canApply && button('apply', { class: 'act do', onclick: apply }, `Apply as version ${forecast.version} on all nodes of ${getClusterName()}`));
+    canApply && button('apply', { class: 'act do', onclick: apply }, `Apply as version ${forecast.version} on all nodes of ${cluster.cluster}`));
+  shownForecast = answer.text;
 }
 
 async function apply() {

@@ -1,21 +1,11 @@
 // The table of services, with problems first.
-import { $, breakable, button, fill, h, rich } from './dom.js';
+import { $, breakable, button, fill, h, verbatim } from './dom.js';
+import { icon } from './icons.js';
 
-/**
- * @typedef {object} Row
- * @property {string} name
- * @property {string} label
- * @property {string} state
- * @property {string} node Empty if the service runs nowhere.
- * @property {string} address
- * @property {string} remark
- * @property {number} urgency 0 is down, 1 needs attention, 2 is stopped and 3 is in order.
- * @property {string[]} words What a search finds besides the node.
- */
+/** @typedef {import('./grouping.js').Service} Service */
+/** @typedef {{ service: Service, node: string, remark: string }} Row The node is empty if the service runs nowhere. */
+/** @typedef {{ rows: Row[], nodes: string[], selected: string | null, select: (service: Service) => void }} Table */
 
-/** @typedef {{ rows: Row[], nodes: string[], selected: string | null, select: (name: string) => void }} Table */
-
-const URGENCY_CLASSES = ['bad', 'warning', 'idle', ''];
 const TITLES = ['Service', 'State', 'Node', 'Address', 'Remarks'];
 const byName = new Intl.Collator('en', { numeric: true });
 const search = /** @type {HTMLInputElement} */ ($('service-search'));
@@ -52,13 +42,15 @@ function drawRows() {
    */
   const matches = row => terms.every(term => nodes.some(node => node.toLowerCase() === term)
     ? row.node.toLowerCase() === term
-    : [row.node, ...row.words].some(word => word.toLowerCase().includes(term)));
-  const found = rows.filter(matches).sort((one, other) => one.urgency - other.urgency || byName.compare(one.name, other.name));
+    : [row.node, row.service.status, ...row.service.words].some(word => word.toLowerCase().includes(term)));
+  const found = rows.filter(matches)
+    .sort(({ service: one }, { service: other }) => one.urgency - other.urgency || byName.compare(one.name, other.name));
   /** @param {Row} row */
-  const drawRow = row => h('tr', { class: URGENCY_CLASSES[row.urgency], 'aria-current': row.name === selected },
-    h('th', { scope: 'row' }, button(`service ${row.name}`, { onclick: () => select(row.name) }, breakable(row.label))),
-    h('td', { class: 'state' }, row.state), h('td', { class: 'short' }, breakable(row.node)), h('td', { class: 'short' }, row.address),
-    h('td', { class: 'remark' }, rich(row.remark)));
+  const drawRow = ({ service, node, remark }) => h('tr', { class: service.look, 'aria-current': service.name === selected },
+    h('th', { scope: 'row' }, button(`service ${service.name}`, { onclick: () => select(service) }, breakable(service.label))),
+    h('td', { class: 'state' }, h('span', { class: 'status' }, icon(service.shape), service.status)),
+    h('td', { class: 'short' }, breakable(node)), h('td', { class: 'short' }, service.address),
+    h('td', { class: 'remark' }, remark && verbatim(remark)));
   $('service-count').textContent = `${terms.length ? `${found.length} of ` : ''}${rows.length} service${rows.length === 1 ? '' : 's'}`;
   fill($('service-table'), found.length
     ? h('table', { class: 'list' }, h('thead', {}, h('tr', {}, TITLES.map(title => h('th', { scope: 'col' }, title)))), h('tbody', {}, found.map(drawRow)))

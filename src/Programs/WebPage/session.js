@@ -1,4 +1,5 @@
 // Who uses the page: the secret of `mbr page`, a session after a login, or nobody on the daemon's read-only page.
+import { HANDOVER, LOGIN_PREFIX, isSessionLink, localSecret, rememberRoute, replaceRoute, resumeRoute, route } from './route.js';
 
 /**
  * @typedef {object} Session
@@ -15,13 +16,10 @@
 const TOKEN_KEY = 'membership-session';
 const NODES_KEY = 'membership-nodes';
 const FAREWELL_KEY = 'membership-farewell';
-const LOGIN_PREFIX = '#login=';
 const LOGIN_PATH = 'login';
-const HANDOVER = '#continue';
 const HANDOVER_WAIT_MS = 5000;
 const LOGOUT_WAIT_MS = 10_000;
 const UNAUTHORIZED = 401;
-const localSecret = /^#[0-9a-f]+$/.test(location.hash) ? location.hash.slice(1) : null;
 
 /** @type {Session | null} */
 export let session = null;
@@ -102,7 +100,10 @@ export async function start(changed) {
 export async function logIn(link) {
   const code = encodeURIComponent(link.trim().split(LOGIN_PREFIX).at(-1) ?? '');
   const answer = await send(LOGIN_PATH, { method: 'POST', headers: { 'X-Membership-Secret': code } });
-  if (answer.ok) localStorage.setItem(TOKEN_KEY, answer.text);
+  if (answer.ok) {
+    localStorage.setItem(TOKEN_KEY, answer.text);
+    resumeRoute();
+  }
   await (answer.ok ? useNewToken() : refresh());
   if (!answer.ok && !session) refuse(answer.status === UNAUTHORIZED ? 'The link is incomplete.' : answer.text);
 }
@@ -111,6 +112,7 @@ export async function logOut() {
   isLeaving = true;
   const answer = await send('logout', { method: 'POST', signal: AbortSignal.timeout(LOGOUT_WAIT_MS) });
   for (const key of [NODES_KEY, TOKEN_KEY]) localStorage.removeItem(key);
+  replaceRoute({ view: 'cluster', selected: null });
   clearTab(answer.ok ? answer.text : 'This browser has forgotten its session, but could not end it. Use `mbr page revoke`.');
 }
 
@@ -130,6 +132,7 @@ export function continueAt(url) {
 function refuse(reason) {
   if (session) return clearTab(reason);
   refusal = reason.trim();
+  rememberRoute();
   onChange();
 }
 
@@ -155,7 +158,8 @@ async function useNewToken() {
 
 async function useLink() {
   const { hash } = location;
-  if (hash === HANDOVER || hash.startsWith(LOGIN_PREFIX)) history.replaceState(null, '', location.pathname);
+  if (isSessionLink(hash)) replaceRoute(route);
+  else if (refusal !== null) rememberRoute();
   if (hash === HANDOVER) await receiveToken();
   await (hash.startsWith(LOGIN_PREFIX) ? logIn(hash) : refresh());
 }

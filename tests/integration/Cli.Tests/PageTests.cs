@@ -23,6 +23,15 @@ public sealed class PageTests
         Nodes = { new ResourceNode { Node = 1, Name = "n1", Present = true }, new ResourceNode { Node = 2, Name = "n2", Present = true } },
     };
 
+    private readonly SimulateResponse _outcome = new()
+    {
+        Quorate = true,
+        Era = 7,
+        Place = 40,
+        Changes = { new SupposedChange { Name = "web", From = 1, To = 2 } },
+        Resources = new ResourceTable { Resources = { new ResourceStatus { Name = "web" } } },
+    };
+
     [Theory]
     [InlineData("", ValidToken, null, null, HttpStatusCode.OK)]
     // The empty page needs no token. It uses the token to fetch the data.
@@ -112,7 +121,7 @@ public sealed class PageTests
     }
 
     [Fact]
-    public async Task Apply_is_rejected_if_the_cluster_changed_after_the_simulation()
+    public async Task Apply_with_only_a_log_position_is_rejected_at_any_other_position()
     {
         var daemon = CreateDaemon();
         await using var page = await RunningPage.StartAsync(daemon, sendToken: true);
@@ -123,13 +132,66 @@ public sealed class PageTests
         Assert.Empty(daemon.RecordedRequests);
     }
 
+    [Fact]
+    public Task Apply_succeeds_after_the_log_position_the_wording_and_the_times_have_changed() => AssertApplyAsync(
+        HttpStatusCode.OK, "move=web/2", () =>
+        {
+            (_outcome.Era, _outcome.Place, _table.Era, _table.Place) = (8, 3, 8, 3);
+            (_outcome.Changes[0].Reason, _outcome.Changes[0].SilentMs, _outcome.NextFailure) = ("other words", 900, "job is not running.");
+        });
+
+    [Theory]
+    [InlineData("source")]
+    [InlineData("target")]
+    [InlineData("operator")]
+    [InlineData("follower")]
+    [InlineData("quorum")]
+    [InlineData("refusal")]
+    public Task Apply_is_rejected_if_the_effect_has_changed_even_at_the_same_position(string difference) => AssertApplyAsync(
+        HttpStatusCode.Conflict, "standby=1", difference switch
+        {
+            "source" => () => _outcome.Changes[0].From = 3,
+            "target" => () => _outcome.Changes[0].To = 3,
+            "operator" => () => _outcome.Changes[0].NeedsOperator = true,
+            "follower" => () => _outcome.Changes.Add(new SupposedChange { Name = "db", From = 1, To = 2 }),
+            "quorum" => () => _outcome.Quorate = false,
+            _ => () => _outcome.Refusal = "n1 has the only copy",
+        });
+
+    [Fact]
+    public Task Stop_of_a_service_stays_available_between_its_crashes()
+    {
+        _outcome.Changes[0].To = 0;
+
+        return AssertApplyAsync(HttpStatusCode.OK, "stop=web", _outcome.Changes.Clear);
+    }
+
+    [Fact]
+    public Task Stop_is_rejected_if_the_service_would_now_keep_running() =>
+        AssertApplyAsync(HttpStatusCode.Conflict, "stop=web", () => _outcome.Resources.Resources[0].Owner = 1);
+
+    /// <summary>Asks for the forecast of an action, changes the cluster, and applies the action with the forecast's position.</summary>
+    private async Task AssertApplyAsync(HttpStatusCode expected, string action, Action change)
+    {
+        var daemon = CreateDaemon();
+        await using var page = await RunningPage.StartAsync(daemon, sendToken: true);
+        var seen = JsonElement.Parse(await page.Browser.GetStringAsync($"whatif?{action}"));
+
+        change();
+        using var applied =
+            await page.Browser.PostAsync($"do?{action}&era={seen.GetProperty("era")}&place={seen.GetProperty("place")}", null);
+
+        Assert.Equal(expected, applied.StatusCode);
+        Assert.Equal(expected == HttpStatusCode.OK ? 1 : 0, daemon.RecordedRequests.Count);
+    }
+
     private FakeDaemon CreateDaemon() =>
         new()
         {
             Status = SampleClusterStatuses.Healthy(),
             Resources = _table,
             OnGetHistory = static _ => new GetHistoryResponse(),
-            OnSimulate = static _ => new SimulateResponse { Quorate = true, Era = 7, Place = 40 },
+            OnSimulate = _ => _outcome.Clone(),
             QuorumStates = { new Quorum { Quorate = true } },
         };
 

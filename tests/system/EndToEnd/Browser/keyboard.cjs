@@ -1,4 +1,4 @@
-// Works the page in Chromium with nothing but the keyboard.
+// Works the page in Chromium with the keyboard. Only the command "click" uses the mouse.
 // Usage: node keyboard.cjs URL REPOSITORY. Lines in: the commands below. Lines out: "done" or "wrong TEXT" for each command.
 const { chromium } = require('playwright-core');
 const readline = require('node:readline');
@@ -54,6 +54,22 @@ function lacksText(text) {
   return ![document.documentElement.outerHTML, ...fields, JSON.stringify([localStorage, sessionStorage])].some(part => part.includes(text));
 }
 
+// Holds a button down until the page has received a new state of the cluster.
+async function clickSlowly(label) {
+  await page.getByRole('button', { name: label, exact: true }).hover();
+  await page.mouse.down();
+  await page.waitForResponse(async response => response.url().includes('/live?') && (await response.text()).includes('event: picture'));
+  await page.mouse.up();
+}
+
+// Runs in the browser. Reports each later moment at which the element lacks the text.
+function watchText([selector, words]) {
+  const check = () => document.querySelector(selector)?.textContent.includes(words)
+    || console.error(`${selector} lacked "${words}" under the headline "${document.querySelector('h1').textContent}"`);
+  new MutationObserver(check).observe(document.body, { childList: true, subtree: true });
+  check();
+}
+
 async function look(path) {
   await page.waitForFunction(() => !/Simulating …|Loading …/i.test(document.body.innerText));
   for (const [name, size] of [['phone', PHONE], ['desktop', DESKTOP]]) {
@@ -74,9 +90,21 @@ async function main([url, repository]) {
     watch(await context.newPage());
     await page.goto(link);
   }
+  let resume = () => {};
   const commands = {
     open,   // in a new browser profile
     go: link => page.goto(link),   // in the same tab
+    tab: async link => { watch(await page.context().newPage()); await page.goto(link); },   // in another tab of the same profile
+    back: () => page.goBack(),
+    address: hash => page.waitForFunction(wanted => location.hash === wanted, hash),
+    click: clickSlowly,
+    always: argument => page.evaluate(watchText, argument.match(/^(\S+) (.*)$/).slice(1)),
+    // Holds the requests for a path back until "resume".
+    delay: async path => {
+      const resumed = new Promise(resolve => { resume = resolve; });
+      await page.route(url => url.pathname.endsWith(`/${path}`), route => resumed.then(() => route.continue()));
+    },
+    resume: async () => resume(),
     tabs: async count => {
       while (page.context().pages().length < Number(count)) await (await page.context().newPage()).goto(page.url());
       await page.bringToFront();

@@ -47,8 +47,13 @@ function findBadContent() {
     const isEmpty = panel.innerText.replace(/\s/g, '') === headings.replace(/\s/g, '');
     if (panel.checkVisibility() && isEmpty) faults.push(`the panel ${panel.id} is empty`);
   }
-  const raw = document.body.innerText.match(/.{0,30}([{[]\s*"|"\w+"\s*:\s*[\d"[{]|`|\bundefined\b|\bNaN\b|\[object ).{0,30}/);
+  const raw = document.body.innerText.match(/.{0,30}([{[]\s*"|"\w+"\s*:\s*[\d"[{]|\bundefined\b|\bNaN\b|\[object ).{0,30}/);
   if (raw) faults.push(`raw text: ${raw[0]}`);
+  const texts = document.createTreeWalker(document.body, NodeFilter.SHOW_TEXT);
+  for (let text = texts.nextNode(); text; text = texts.nextNode()) {
+    const isQuotation = text.parentElement.closest('.verbatim, code, #spoken');
+    if (text.data.includes('`') && !isQuotation && text.parentElement.checkVisibility()) faults.push(`raw text: ${text.data}`);
+  }
   if (document.querySelector('body :is(img, script, iframe, a), b b')) faults.push('text was rendered as HTML');
   return faults;
 }

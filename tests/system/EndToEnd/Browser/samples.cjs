@@ -4,7 +4,7 @@ const MARKUP = '<img src=x onerror=alert(1)><b>503</b>';
 const NODE_NAME_MAX = 'database-primary.rack-17.frankfurt-am-main.production.example.';
 const SERVICE_NAME_MAX = 'customer_portal_postgresql_primary_with_synchronous_replicas_';
 
-function createSample({ nodeName, serviceName, size, present, problems = [], notReady = [], balancers = [] }) {
+function createSample({ nodeName, serviceName, size, present, problems = [], notReady = [], balancers = [], more = [] }) {
   const needed = Math.floor(size / 2) + 1;
   const quorate = present >= needed;
   const nodes = Array.from({ length: size }, (_, index) => ({
@@ -13,7 +13,7 @@ function createSample({ nodeName, serviceName, size, present, problems = [], not
   const services = [1, 2].map(id => ({
     name: serviceName(id), owner: quorate ? id : size, state: quorate ? 'running' : 'unknown', reason: `its health check returned ${MARKUP}`,
     not_ready: id === 1 ? notReady : [],
-  }));
+  })).concat(more);
   const reason = `${present} of ${size} votes, need ${needed}`;
   const event = (kind, text, why) => ({ at: Date.now(), kind, text, reason: why, failure: kind === 'failure', members: [], owner: '' });
   return {
@@ -73,6 +73,27 @@ const samples = {
     }),
     shows: ['not ready for web', 'Show 4 more problems', MARKUP, 'web not running on any node', '1.6\u00a0s to 21\u00a0s'],
   },
+  'an incident': {
+    ...createSample({
+      nodeName: id => `n${id}`, serviceName: id => ['web', 'db'][id - 1], size: 3, present: 3,
+      more: [
+        ...Array.from({ length: 20 }, (_, index) => ({ name: `old${index}`, owner: 0, state: 'stopped', stopped: true, reason: '' })),
+        ...Array.from({ length: 40 }, (_, index) => ({ name: `job${index}`, owner: 1, state: 'running', reason: '' })),
+        { name: 'mail', owner: 0, state: 'failed', needs_operator: true, reason: 'exit code 1' },
+      ],
+      problems: [32, 33, 34, 35, 36, 37, 38, 39].map(id =>
+        problem('warning', 'resource-failures', `job${id}`, `job${id} failed on n1: last output: run \`rm -r /srv\``)),
+    }),
+    shows: ['mail is not running. 8 services have been failing.', 'job39', 'and 33 more', 'mail\nfailed', 'run `rm -r /srv`'],
+  },
+  'a warning that leaves the redundancy alone': {
+    ...createSample({
+      nodeName: id => `n${id}`, serviceName: id => ['web', 'db'][id - 1], size: 3, present: 3,
+      more: [{ name: 'old', owner: 0, state: 'stopped', stopped: true, reason: '' }],
+      problems: [problem('warning', 'clock', 'n1', 'The clock of n1 is wrong.')],
+    }),
+    shows: ['All enabled services are running, but 1 problem needs attention.'],
+  },
   'no quorum': {
     ...createSample({
       nodeName: id => `n${id}`, serviceName: id => ['web', 'db'][id - 1], size: 5, present: 1,
@@ -88,7 +109,7 @@ async function serveSample(page, { picture, events, simulate }) {
   let start = `event: picture\ndata: ${JSON.stringify(picture)}\n\n`;
   await page.route('**/live*', route => {
     const body = `${start}event: beat\ndata: ${beat}\n\n`;
-    start = '';   // the page asks twice a second, and a new picture would close its what-if result
+    start = '';
     return route.fulfill({ contentType: 'text/event-stream', body });
   });
   await page.route('**/history*', route => route.fulfill({ json: { events } }));

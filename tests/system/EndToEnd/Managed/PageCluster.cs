@@ -65,6 +65,9 @@ internal sealed class PageCluster : IAsyncDisposable
         return parts[1];
     }
 
+    /// <summary>Returns the address of a node's page, once a link has been created there.</summary>
+    public Uri GetUrl(int node) => _urls[node];
+
     /// <summary>Returns the token of a new session.</summary>
     public async Task<string> LogInAsync(int node, string options = "") =>
         await ExpectAsync(HttpStatusCode.OK, node, await CreateLinkAsync(node, options), "POST login");
