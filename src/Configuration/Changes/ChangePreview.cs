@@ -30,12 +30,15 @@ public sealed record ChangePreview(
     public IEnumerable<string> DescribeConsequences() =>
     [
         .. DryRun.ChangedSecrets.Select(static name => $"secret changed: {name}"),
-        .. Moves.Select(move => $"predicted: {Describe(move)}"),
+        .. DescribeMoves(),
         .. Simulation.ResourceNotes.Select(static note => $"predicted: {note}"),
         .. DryRun.QuorumAfter is "" ? [] : (string[])[$"quorum now: {DryRun.QuorumBefore}", $"quorum afterwards: {DryRun.QuorumAfter}"],
         .. DryRun.AbsentNodes.Select(static name => $"absent: {name} cannot check this change now"),
         .. DryRun.RestartSettings.Select(static setting => $"restart needed: {setting} takes effect when the daemon restarts"),
     ];
+
+    /// <summary>Returns those of the consequences that describe <see cref="Moves"/>.</summary>
+    public IEnumerable<string> DescribeMoves() => Moves.Select(move => $"predicted: {Describe(move)}");
 
     private string Describe(SupposedChange move) => (GetNodeName(move.From), GetNodeName(move.To)) switch
     {

@@ -65,9 +65,10 @@ internal sealed record DraftForecast(
     public static DraftForecast From(ChangePreview preview)
     {
         var after = preview.Simulation.Resources ?? new V1.ResourceTable();
+        // A long list of moves must not bury a change of quorum.
+        var consequences = preview.DescribeConsequences().Except(preview.DescribeMoves()).Concat(preview.DescribeMoves());
         return new DraftForecast(
-            preview.DryRun.Unchanged, preview.DryRun.Version, preview.Lines.Select(DraftLine.From), preview.DescribeConsequences(),
-            preview.DryRun.Warnings,
+            preview.DryRun.Unchanged, preview.DryRun.Version, preview.Lines.Select(DraftLine.From), consequences, preview.DryRun.Warnings,
             after.Nodes.Select(node => new DraftNode(
                 node.Node, node.Name, node.Present,
                 after.Resources.Where(each => each.Owner == node.Node).Select(static each => each.Name))),

@@ -39,7 +39,8 @@ let grouped;
 export function listServices() {
   if (grouped?.picture !== cluster) {
     const names = new Set(cluster.services.map(each => each.name));
-    grouped = { picture: cluster, services: cluster.services.filter(each => !names.has(each.with)).map(describeService) };
+    const [heads, problems] = [cluster.services.filter(each => !names.has(each.with)), listProblems()];
+    grouped = { picture: cluster, services: heads.map(head => describeService(head, problems)) };
   }
   return grouped.services;
 }
@@ -57,12 +58,23 @@ export const findService = name => listServices().find(service => service.parts.
  */
 export const findSubject = problem => RESOURCE_KINDS.test(problem.id) ? problem.id.split(':')[1] : undefined;
 
-/** @param {Resource} head */
-function describeService(head) {
+/** Returns the problems to show. The restart of an unstable resource would add a card for a moment after each crash. */
+export function listProblems() {
+  const warnings = cluster.problems.filter(problem => problem.level === 'warning');
+  const unstable = warnings.filter(problem => FAILURE_KINDS.includes(kindOf(problem))).map(findSubject);
+  const restarts = warnings.filter(problem => kindOf(problem) === 'resource-moving' && unstable.includes(findSubject(problem)));
+  return cluster.problems.filter(problem => !restarts.includes(problem));
+}
+
+/**
+ * @param {Resource} head
+ * @param {Problem[]} allProblems
+ */
+function describeService(head, allProblems) {
   const parts = [head];
   for (const part of parts) parts.push(...cluster.services.filter(each => each.with === part.name));
   const names = parts.map(part => part.name);
-  const problems = cluster.problems.filter(problem => names.includes(findSubject(problem) ?? ''));
+  const problems = allProblems.filter(problem => names.includes(findSubject(problem) ?? ''));
   const conditions = parts.map(part => getCondition(part, problems.filter(problem => findSubject(problem) === part.name)));
   const urgency = Math.min(...conditions.map(each => BY_URGENCY.indexOf(each)));
   const condition = BY_URGENCY[urgency];

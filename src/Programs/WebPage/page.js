@@ -6,7 +6,7 @@ import { command } from './command.js';
 import { closeNotice, connectDetails, drawDetails, drawNotice, drawServerAction, expireDetails, hasNotice } from './details.js';
 import { $, breakable, button, clock, eventText, fill, findControl, h, plain, verbatim } from './dom.js';
 import { openEditor, refreshForecast } from './editor.js';
-import { findService, listServices } from './grouping.js';
+import { findService, listProblems, listServices } from './grouping.js';
 import { headline } from './headline.js';
 import { icon } from './icons.js';
 import { drawOutput } from './output.js';
@@ -386,7 +386,7 @@ function draw() {
   const focus = document.activeElement?.dataset?.name;
   const all = listServices();
   drawHead(all);
-  drawProblems(isOld() ? [] : cluster.problems);
+  drawProblems(isOld() ? [] : listProblems());
   drawBalancers();
   if (view === 'cluster') drawPicture(all);
   else $('picture').replaceChildren();
