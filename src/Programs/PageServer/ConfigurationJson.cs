@@ -65,9 +65,10 @@ internal sealed record DraftForecast(
     public static DraftForecast From(ChangePreview preview)
     {
         var after = preview.Simulation.Resources ?? new V1.ResourceTable();
+        // A long list of moves must not bury a change of quorum.
+        var consequences = preview.DescribeConsequences().Except(preview.DescribeMoves()).Concat(preview.DescribeMoves());
         return new DraftForecast(
-            preview.DryRun.Unchanged, preview.DryRun.Version, preview.Lines.Select(DraftLine.From), preview.DescribeConsequences(),
-            preview.DryRun.Warnings,
+            preview.DryRun.Unchanged, preview.DryRun.Version, preview.Lines.Select(DraftLine.From), consequences, preview.DryRun.Warnings,
             after.Nodes.Select(node => new DraftNode(
                 node.Node, node.Name, node.Present,
                 after.Resources.Where(each => each.Owner == node.Node).Select(static each => each.Name))),
@@ -90,7 +91,8 @@ internal sealed record DraftOutcome(string Result, bool Pending = false) : IPage
 /// <summary>The versions that this node stores, newest first.</summary>
 internal sealed record PageVersions(ulong Installed, IEnumerable<PageVersion> Versions) : IPageJson;
 
-internal sealed record PageVersion(ulong Version, string Author, long At);
+/// <param name="Change">What the version has changed, in one line. Empty if this node lacks the version before.</param>
+internal sealed record PageVersion(ulong Version, string Author, long At, string Change);
 
 /// <param name="Lines">The changes from the version before, with passwords hidden. Null if this node lacks that version.</param>
 internal sealed record PageVersionFile(string Text, IEnumerable<DraftLine>? Lines) : IPageJson;
