@@ -229,8 +229,8 @@ internal sealed class DaemonModules
         var directory = _parts.DaemonContext.StateDirectory;
         var addresses = new LoginAddresses(CurrentConfiguration, Self, () => reload.LastValidFile.Api);
         var dispatcher = new AlertDispatcher(
-            Self.Id, CurrentConfiguration, () => reload.LastValidFile.Alerts, _parts.Problems, _parts.Reports, _parts.RingRecords,
-            transport, Logger, time)
+            Self.Id, CurrentConfiguration, () => reload.LastValidFile.Alerts, _parts.Problems, _parts.Reports,
+            _parts.RingRecords.QuorumStates, _parts.RingRecords.Resources, transport, Logger, time)
         {
             WaitingFile = new WaitingAlertsFile(directory, Warn),
             IncidentsFile = new OpenIncidentsFile(directory, Warn),

@@ -46,12 +46,14 @@ internal sealed partial class AlertReader(string directory)
 
     private AlertTarget? ReadTarget(YamlMapBinder map)
     {
+        var format = map.ReadChoice(
+            "format", AlertFormat.Json, [.. Enum.GetValues<AlertFormat>().Select(static each => ($"{each}".ToLowerInvariant(), each))]);
         foreach (var key in FormatKeys.Append("headers").Where(key => map.Find(key) is not null && map.Find("url") is null))
             map.AddError(key, "applies only to url. Delete the line.");
         switch (Array.FindAll(TargetKeys, key => map.Find(key) is not null))
         {
             case ["mail"]: return ReadMail(map);
-            case ["url"]: return ReadWebhook(map);
+            case ["url"]: return ReadWebhook(map, format);
             case ["command"]:
                 return SharedResourceKeys.ReadCommand(map, "command", "[/usr/local/bin/page-ops]") is { } words
                     ? new AlertTarget.Command(words.ConvertAll(ResolveSecrets))
@@ -79,7 +81,7 @@ internal sealed partial class AlertReader(string directory)
         return new AlertTarget.Mail(recipients);
     }
 
-    private AlertTarget.Webhook? ReadWebhook(YamlMapBinder map)
+    private AlertTarget.Webhook? ReadWebhook(YamlMapBinder map, AlertFormat format)
     {
         const string Remedy = "Example: url: \"https://example.com/hook\".";
         var headers = ReadHeaders(map);
@@ -89,8 +91,6 @@ internal sealed partial class AlertReader(string directory)
             || (!sample.Any(static each => each <= ' ') && Uri.TryCreate(sample, UriKind.Absolute, out var parsed)
                 && parsed.Scheme is "http" or "https");
         if (!isValid) map.AddError("url", $"must be an http:// or https:// URL without spaces. {Remedy}");
-        var format = map.ReadChoice(
-            "format", AlertFormat.Json, [.. Enum.GetValues<AlertFormat>().Select(static each => ($"{each}".ToLowerInvariant(), each))]);
         return new AlertTarget.Webhook(ResolveSecrets(url), headers)
         {
             Format = format,

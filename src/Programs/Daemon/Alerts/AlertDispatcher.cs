@@ -1,9 +1,13 @@
 using System.Collections.Concurrent;
 using Membership.Configuration;
+using Membership.Daemon.Alerts.Formats;
+using Membership.Daemon.Alerts.Incidents;
 using Membership.Daemon.Configuration;
 using Membership.Daemon.History;
 using Membership.Daemon.Problems;
 using Membership.Daemon.Reports;
+using Membership.Daemon.Resources;
+using Membership.Daemon.Views;
 using Membership.Links;
 using Membership.V1;
 using Microsoft.Extensions.Logging;
@@ -16,7 +20,8 @@ namespace Membership.Daemon.Alerts;
 /// <param name="reports">Carries the receipts and episodes between the members.</param>
 internal sealed class AlertDispatcher(
     NodeId self, CurrentConfiguration current, Func<IReadOnlyList<AlertReceiver>> getReceivers, ProblemRegistry problems,
-    MemberReports reports, RingEventStores ring, AlertTransport transport, ILogger logger, TimeProvider time)
+    MemberReports reports, QuorumHistory quorumStates, ResourceHistory resourceStates, AlertTransport transport, ILogger logger,
+    TimeProvider time)
     : IDaemonModule, IAlertEffects
 {
     private static readonly TimeSpan TickInterval = TimeSpan.FromSeconds(1);
@@ -41,7 +46,7 @@ internal sealed class AlertDispatcher(
 
     public IReadOnlyList<AlertReceiver> Receivers => getReceivers();
 
-    private bool IsQuorate => ring.QuorumStates.Current?.State.IsQuorate == true;
+    private bool IsQuorate => quorumStates.Current?.State.IsQuorate == true;
 
     IEnumerable<Task> IDaemonModule.Start(CancellationToken cancellationToken) => [RunAsync(cancellationToken)];
 
@@ -128,7 +133,7 @@ internal sealed class AlertDispatcher(
 
     private IncidentFacts ReadFacts()
     {
-        var (resources, quorum) = (ring.Resources.Current?.State, ring.QuorumStates.Current?.State);
+        var (resources, quorum) = (resourceStates.Current?.State, quorumStates.Current?.State);
         if (resources is null || quorum is null) return IncidentFacts.None;
         if (!ReferenceEquals(resources, _facts.Resources) || !ReferenceEquals(quorum, _facts.Quorum))
             _facts = (resources, quorum, IncidentFacts.From(resources, quorum.Members, current.GetDisplayName));

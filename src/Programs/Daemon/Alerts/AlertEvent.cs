@@ -35,7 +35,7 @@ internal sealed record AlertEvent(string Kind, string Key, DateTimeOffset At, st
     /// <summary>The level of the problem: <c>warning</c> or <c>critical</c>.</summary>
     public string? Level { get; init; }
 
-    /// <summary>The name of the <see cref="Alerts.Incident"/> to which the event belongs, or null.</summary>
+    /// <summary>The name of the <see cref="Incidents.Incident"/> to which the event belongs, or null.</summary>
     public string? Incident { get; init; }
 
     /// <summary>The problem was announced as a warning before it became critical.</summary>
@@ -50,7 +50,7 @@ internal sealed record AlertEvent(string Kind, string Key, DateTimeOffset At, st
 
     /// <summary>False for a service that is only affected by the incident of another.</summary>
     [JsonIgnore]
-    public bool IsAboutOwnIncident => Incident is null || Alerts.Incident.GetSubject(Incident) == About;
+    public bool IsAboutOwnIncident => Incident is null || Incidents.Incident.GetSubject(Incident) == About;
 
     [JsonIgnore]
     public string PrintableDetail => Printable.Escape(Detail, DetailLengthMax);

@@ -1,4 +1,5 @@
 using Membership.Configuration;
+using Membership.Daemon.Alerts.Incidents;
 using Membership.Links;
 using Membership.V1;
 

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Membership.Configuration;
+using Membership.Daemon.Alerts.Formats;
 using Membership.KeeperContract;
 
 namespace Membership.Daemon.Alerts;

@@ -5,6 +5,7 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using Membership.Configuration;
+using Membership.Daemon.Alerts.Formats;
 
 namespace Membership.Daemon.Alerts;
 

@@ -1,5 +1,7 @@
 using Membership.Configuration;
 using Membership.Daemon.Alerts;
+using Membership.Daemon.Alerts.Formats;
+using Membership.Daemon.Alerts.Incidents;
 using Membership.Links;
 using Membership.V1;
 

@@ -2,6 +2,7 @@ using System.Text;
 using System.Text.Json.Nodes;
 using Membership.Configuration;
 using Membership.Daemon.Alerts;
+using Membership.Daemon.Alerts.Formats;
 
 namespace Membership.Daemon.Tests.Alerts;
 

@@ -1,5 +1,6 @@
 using Membership.Configuration;
 using Membership.Daemon.Alerts;
+using Membership.Daemon.Alerts.Incidents;
 using Membership.V1;
 
 namespace Membership.Daemon.Tests.Alerts;

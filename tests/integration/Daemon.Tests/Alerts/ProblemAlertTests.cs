@@ -1,4 +1,4 @@
-using Membership.Daemon.Alerts;
+using Membership.Daemon.Alerts.Incidents;
 using Membership.Text;
 using Membership.V1;
 

@@ -6,6 +6,7 @@ using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using Membership.Configuration;
 using Membership.Daemon.Alerts;
+using Membership.Daemon.Alerts.Formats;
 
 namespace Membership.Daemon.Tests.Alerts;
 

@@ -1,7 +1,8 @@
 using System.Globalization;
 using Membership.Configuration;
+using Membership.Daemon.Alerts.Incidents;
 
-namespace Membership.Daemon.Alerts;
+namespace Membership.Daemon.Alerts.Formats;
 
 /// <summary>A batch of events for a receiver. In no format can a name or a program's output change the structure of the result.</summary>
 /// <param name="Sender">The name of the node that sends the message.</param>

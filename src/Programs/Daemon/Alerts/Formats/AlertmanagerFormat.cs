@@ -1,7 +1,8 @@
 using System.Text.Json.Nodes;
 using Membership.Configuration;
+using Membership.Daemon.Alerts.Incidents;
 
-namespace Membership.Daemon.Alerts;
+namespace Membership.Daemon.Alerts.Formats;
 
 /// <summary>Formats the body for <c>POST /api/v2/alerts</c>: one firing alert for each open incident, and those that have ended.</summary>
 /// <remarks>

@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
 
-namespace Membership.Daemon.Alerts;
+namespace Membership.Daemon.Alerts.Formats;
 
 /// <summary>Formats a message for a command, or for a webhook without another format.</summary>
 internal static class JsonFormat

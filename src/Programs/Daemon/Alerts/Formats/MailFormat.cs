@@ -1,6 +1,6 @@
 using System.Text;
 
-namespace Membership.Daemon.Alerts;
+namespace Membership.Daemon.Alerts.Formats;
 
 /// <summary>Formats the input for sendmail, which adds the sender's address, the date and the message id.</summary>
 internal static class MailFormat

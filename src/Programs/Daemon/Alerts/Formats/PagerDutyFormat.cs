@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
 using Membership.Configuration;
 
-namespace Membership.Daemon.Alerts;
+namespace Membership.Daemon.Alerts.Formats;
 
 /// <summary>Formats the bodies for <c>POST /v2/enqueue</c>, which takes one event a request.</summary>
 /// <remarks>

@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
 using Membership.Configuration;
 
-namespace Membership.Daemon.Alerts;
+namespace Membership.Daemon.Alerts.Formats;
 
 /// <summary>Formats a message with one Adaptive Card, as the workflows of Microsoft Teams expect it.</summary>
 /// <remarks>All text is in text runs, which unlike text blocks are not read as Markdown.</remarks>

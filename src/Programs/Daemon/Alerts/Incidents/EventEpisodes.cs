@@ -1,7 +1,7 @@
 using Membership.Configuration;
 using Membership.V1;
 
-namespace Membership.Daemon.Alerts;
+namespace Membership.Daemon.Alerts.Incidents;
 
 /// <summary>Follows the incidents that begin with an event, and withholds the further failures and moves of a failing service.</summary>
 /// <remarks>
@@ -104,7 +104,7 @@ internal sealed class EventEpisodes
         {
             if (!move.IsWithheld || (_facts.Services.GetValueOrDefault(move.Resource)?.RunsOn ?? move.Node) != move.Node) continue;
             var moved = HistoryAlerts.CreateMove(
-                move.Key, DateTimeOffset.FromUnixTimeMilliseconds(move.UnixMs), move.Resource, move.From, move.Node);
+                move.Key, DateTimeOffset.FromUnixTimeMilliseconds(move.UnixMs), move.Resource, move.FromNode, move.Node);
             yield return moved with { Detail = $"the last move while {name} was failing", Incident = episode.Incident };
         }
     }
@@ -166,7 +166,7 @@ internal sealed class EventEpisodes
             Resource = alert.About,
             Key = alert.Key,
             UnixMs = alert.At.ToUnixTimeMilliseconds(),
-            From = from,
+            FromNode = from,
             Node = node,
             IsWithheld = isWithheld,
             OrderedTo = orderedTo,

@@ -1,4 +1,4 @@
-namespace Membership.Daemon.Alerts;
+namespace Membership.Daemon.Alerts.Incidents;
 
 /// <summary>Names incidents. A receiver gets the beginning of an incident, each rise in its severity, and its end.</summary>
 /// <remarks>

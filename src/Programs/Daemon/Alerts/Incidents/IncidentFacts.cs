@@ -3,7 +3,7 @@ using Membership.Links;
 using Membership.Quorum;
 using Membership.Requests;
 
-namespace Membership.Daemon.Alerts;
+namespace Membership.Daemon.Alerts.Incidents;
 
 /// <summary>What the alerts need to know about a service. All nodes are given by name.</summary>
 /// <param name="Group">The head of its colocation group.</param>

@@ -1,6 +1,6 @@
 using Membership.V1;
 
-namespace Membership.Daemon.Alerts;
+namespace Membership.Daemon.Alerts.Incidents;
 
 /// <summary>Joins the two kinds of episodes into incidents, and yields the events for the receivers. Deterministic.</summary>
 internal sealed class IncidentTracker

@@ -1,6 +1,6 @@
 using Membership.V1;
 
-namespace Membership.Daemon.Alerts;
+namespace Membership.Daemon.Alerts.Incidents;
 
 /// <summary>Turns the problem list into events. An episode is one occurrence of a problem, from its announcement to its end.</summary>
 /// <remarks>

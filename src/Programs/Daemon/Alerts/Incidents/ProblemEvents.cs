@@ -3,7 +3,7 @@ using System.Text.RegularExpressions;
 using Membership.Configuration;
 using Membership.V1;
 
-namespace Membership.Daemon.Alerts;
+namespace Membership.Daemon.Alerts.Incidents;
 
 /// <summary>Words the events about problems.</summary>
 internal static partial class ProblemEvents
