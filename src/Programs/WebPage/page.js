@@ -17,7 +17,7 @@ import { connectRoute, route } from './route.js';
 import { drawServices, searchServices } from './services.js';
 import { may, refresh, refusal, request, session, start } from './session.js';
 import { select, showView, updateView, view } from './views.js';
-import { closeScenario, connectWhatIf, drawOutcomes, drawScenario, leaveScenario, refreshWhatIf, scenario, suppose } from './whatif.js';
+import { closeScenario, connectWhatIf, drawOutcomes, drawScenario, leaveScenario, refreshWhatIf, scenario, suppose } from './scenarios.js';
 import { few, list, many, sentence, span } from './words.js';
 
 const OLD_AFTER_MS = 3000;          // without a beat of the daemon its picture is old
