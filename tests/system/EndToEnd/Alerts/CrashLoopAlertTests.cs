@@ -42,7 +42,8 @@ public sealed class CrashLoopAlertTests(ITestOutputHelper output)
         output.WriteLine(string.Join('\n', ReadMessages(lab).Select(static each => each["text"])));
         Assert.InRange(messages.Count, 2, 4);
         var events = ReadMessages(lab).SelectMany(static each => each["events"]!.AsArray())
-            .Where(static each => $"{each!["about"]}" == "job").ToLookup(static each => $"{each!["kind"]}", static each => $"{each!["node"]}");
+            .Where(static each => $"{each!["about"]}" == "job")
+            .ToLookup(static each => $"{each!["kind"]}", static each => $"{each!["node"]}");
         Assert.Single(events["resource-failed"]);
         Assert.Equal(Assert.Single(events["incident-ended"]), events["resource-moved"].Last());
         await lab.WaitUntilRunningAsync("job", events["resource-moved"].Last());
