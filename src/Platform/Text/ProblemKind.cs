@@ -49,7 +49,7 @@ public sealed record ProblemKind(string Name, IReadOnlyList<ProblemSeverity> Lev
         "Check the service on that node.");
 
     public static readonly ProblemKind ResourceMoving = Define("resource-moving", [Warning, Critical],
-        "{0} is still starting or stopping[ on {1}]",
+        "{0} does not finish starting or stopping[ on {1}]",
         "A service is starting or stopping. This becomes critical after one minute, or at once if the stop has failed.",
         "If the deadline passes, read the keeper's log on that node. For a failed stop, remove the obstacle or [confirm the "
         + "stop](resources.md#confirm-a-stop).");

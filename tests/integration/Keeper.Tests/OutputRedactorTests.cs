@@ -23,6 +23,25 @@ public class OutputRedactorTests
     public void Secrets_are_hidden_and_the_rest_is_printable(string printed, string shown) =>
         Assert.Equal(shown, string.Join('|', OutputRedactor.GetLastLines(printed, [Secret])));
 
+    [Theory]
+    [InlineData("to postgres://shop:s3cret@db/x password=0ther", "to postgres://shop:(hidden)@db/x password=(hidden)")]
+    [InlineData("password='two s3cret' given", "password='(hidden)' given")]
+    [InlineData("""{"user": "shop", "password": "s3cret"}""", """{"user": "shop", "password": "(hidden)"}""")]
+    [InlineData("password: s3cret, secret = 0ther", "password: (hidden), secret = (hidden)")]
+    [InlineData("run --password s3cret", "run --password (hidden)")]
+    [InlineData("Authorization: Bearer s3cret", "Authorization: Bearer (hidden)")]
+    [InlineData("open shop:s3cret@tcp(db:3306)/x", "open shop:(hidden)@tcp(db:3306)/x")]
+    [InlineData("to postgres://shop:s3cr...", "to postgres://shop:(hidden)...")]
+    [InlineData("/etc/shop/db.secret: Permission denied", null)]
+    [InlineData("Access denied (using password: YES)", null)]
+    [InlineData("FATAL: password authentication failed at http://db:8080/x", null)]
+    [InlineData("fe_sendauth: no password supplied; password=(hidden)", null)]
+    public void Password_from_elsewhere_is_hidden_in_the_output_and_in_the_reason_of_a_failure(string printed, string? shown)
+    {
+        Assert.Equal(shown ?? printed, Assert.Single(OutputRedactor.GetLastLines(printed, [])));
+        Assert.Equal(shown ?? printed, SecretFile.Hide(printed, "{}"));
+    }
+
     [Fact]
     public void Line_is_shortened_only_after_its_secret_has_been_hidden()
     {

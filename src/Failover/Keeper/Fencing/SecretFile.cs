@@ -41,9 +41,12 @@ internal static class SecretFile
     /// <exception cref="ResourceException">A file cannot be used.</exception>
     public static string Expand(string text) => SecretReferences.Expand(text, Read);
 
-    /// <summary>Hides the passwords that a resource's settings contain or refer to, where a message repeats them.</summary>
-    public static string Hide(string message, string settings) =>
-        ReadUsable(SecretReferences.ListFiles(settings)).Concat(RepeatedSecrets.List(settings)).Aggregate(message, HideSecret);
+    /// <summary>Hides the passwords that a resource's settings contain or refer to, and those that can be recognized as such.</summary>
+    public static string Hide(string message, string settings)
+    {
+        message = ReadUsable(SecretReferences.ListFiles(settings)).Concat(RepeatedSecrets.List(settings)).Aggregate(message, HideSecret);
+        return PrintedSecrets.List(message).OrderByDescending(static secret => secret.Length).Aggregate(message, HideSecret);
+    }
 
     /// <summary>Returns the secrets in those files that can be used.</summary>
     public static List<string> ReadUsable(IEnumerable<string> files)

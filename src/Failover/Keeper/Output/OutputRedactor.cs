@@ -22,8 +22,7 @@ internal static partial class OutputRedactor
         var lines = text.Split('\n').Select(static line => line.TrimEnd('\r')).ToList();
         var joined = string.Concat(lines);
         var isSecret = new bool[joined.Length];
-        var recognized = InlineSecrets.ListValues(text).Where(static value => value.Length >= RepeatedSecrets.LengthMin);
-        foreach (var form in secrets.Concat(recognized).Distinct().SelectMany(SecretMask.GetPrintedForms).Distinct())
+        foreach (var form in secrets.Concat(PrintedSecrets.List(text)).Distinct().SelectMany(SecretMask.GetPrintedForms).Distinct())
         {
             var unbroken = form.ReplaceLineEndings("");
             MarkOccurrences(joined, unbroken, isSecret);

@@ -70,7 +70,7 @@ internal sealed class AlertPlanner(AlertSender self, IAlertEffects effects)
     public IReadOnlyDictionary<string, NodeId> FirstSenders =>
         _outboxes.Keys.ToDictionary(static name => name, name => ListSenders(name)[0].Node);
 
-    /// <summary>The episodes to store for the next daemon.</summary>
+    /// <summary>The episodes and placements to store for the next daemon.</summary>
     public AlertReport Unended => _incidents.ListUnended();
 
     public void Tick(AlertInputs inputs)
@@ -161,9 +161,9 @@ internal sealed class AlertPlanner(AlertSender self, IAlertEffects effects)
     /// <summary>The daemon that has run longest declares. During an upgrade, it may not know the episodes that begin with events.</summary>
     private List<AlertEvent> Declare(AlertInputs inputs)
     {
-        var events = _incidents.EndForgotten(inputs);
+        var (events, moves) = (_incidents.EndForgotten(inputs), _incidents.TakeMovesSinceStart(inputs));
         if (IsFirst(static report => report.HasEventEpisodes)) events.AddRange(_incidents.DeclareRecoveries(inputs.Clock));
-        if (IsFirst(static _ => true)) events.AddRange(_incidents.DeclareProblems(inputs.Clock));
+        if (IsFirst(static _ => true)) events.AddRange([.. _incidents.DeclareProblems(inputs.Clock), .. moves]);
         _hasNews |= events.Count > 0;
         return events;
 

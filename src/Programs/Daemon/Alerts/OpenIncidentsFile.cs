@@ -4,7 +4,7 @@ using Membership.V1;
 
 namespace Membership.Daemon.Alerts;
 
-/// <summary>Keeps the open episodes in the state directory, so that their ends are reported even if all daemons have stopped.</summary>
+/// <summary>Stores the open episodes and the placements, so that ends and moves are reported even if all daemons have stopped.</summary>
 /// <remarks>For one caller at a time. A write runs in the background, because an alert about a hung disk must still be sent.</remarks>
 /// <param name="onError">Called, on any thread, with the reason if the file cannot be used.</param>
 internal sealed class OpenIncidentsFile(string directory, Action<string> onError)

@@ -67,7 +67,7 @@ public sealed class AlertFormatTests
     [Fact]
     public void Late_event_brings_pagerduty_to_the_present_state()
     {
-        Assert.Equal(["trigger", "resolve"], ToPagerDuty(CreateMessage(Failure)).Select(static each => $"{each["event_action"]}"));
+        Assert.Equal(["resolve"], ToPagerDuty(CreateMessage(Failure)).Select(static each => $"{each["event_action"]}"));
         Assert.Empty(ToPagerDuty(CreateMessage(End) with { Open = [Failure] }));
     }
 

@@ -112,12 +112,95 @@ public sealed class IncidentTests
         for (var i = 0; i < 2; i++)
         {
             _services.Fail();
-            _cluster.Run(seconds: 400);
+            _cluster.Run(seconds: 700);
         }
 
         string[] incident = ["web: job failed on n1", "web: job has recovered on n1"];
         Assert.Equal([.. incident, .. incident], _cluster.Subjects);
         Assert.Distinct(Events.Select(static each => each.GetId("web")));
+    }
+
+    [Theory]
+    [InlineData(false, 1)]
+    [InlineData(true, 2)]
+    public void Bursts_of_crashes_do_not_keep_opening_incidents(bool isDownInEach, int count)
+    {
+        for (var i = 0; i < 10; i++)
+        {
+            _services.Crash(runSeconds: 3, forSeconds: 6);
+            if (isDownInEach) _services.List("resource-down", ProblemLevel.Critical);
+            _services.SetRunning(!isDownInEach);
+            _cluster.Run(seconds: 35);
+            _services.List(null);
+            _services.SetRunning(true);
+            _cluster.Run(seconds: 45);
+        }
+
+        _cluster.Run(seconds: 600);
+
+        Assert.Equal(count, Events.Count(static each => each.Kind == AlertKinds.IncidentEnded));
+    }
+
+    [Fact]
+    public void Hold_does_not_end_the_incident_of_a_service_that_is_down()
+    {
+        _services.Crash(runSeconds: 3, forSeconds: 400);
+        _cluster.Attempts.Clear();
+
+        _services.SetRunning(false);
+        _services.List("resource-held-faulty");
+        _cluster.Run(seconds: 1000);
+
+        Assert.Empty(_cluster.Attempts);
+    }
+
+    [Fact]
+    public void Move_across_a_power_failure_of_all_nodes_is_sent_once()
+    {
+        _services.Crash(runSeconds: 3, forSeconds: 24);
+        _services.List(null);
+        _cluster.Run(seconds: 15);
+
+        _cluster.CyclePower();
+        _cluster.Run(seconds: 700);
+
+        Assert.Equal(["n2", "n3"], ListMoves());
+        Assert.DoesNotContain(Events, static each => each.About == "db");
+    }
+
+    [Fact]
+    public void Node_that_returns_does_not_repeat_a_move_that_it_has_missed()
+    {
+        _cluster.Run(seconds: 1);
+        var stored = _cluster[1].Planner.Unended;
+        _cluster.Stop(1);
+        _services.Move("n2", hasOutsideCause: true);
+        _cluster.Run(seconds: 1000);
+
+        _cluster.Start(1);
+        _cluster[1].Stored = stored;
+        _cluster.Run(seconds: 700);
+
+        Assert.Equal(["n2"], ListMoves());
+    }
+
+    [Fact]
+    public void What_an_isolated_node_could_not_send_is_not_open_after_its_return()
+    {
+        var (cluster, present) = (new AlertCluster(1) { Answer = static (_, _) => false, IsQuorate = false }, _cluster.Facts);
+        cluster.Facts = present with { Members = ["n1"], Absent = ["n2", "n3"] };
+        foreach (var node in (string[])["n2", "n3"]) cluster.Observe(new AlertEvent(AlertKinds.NodeLost, node, default, node, "lost"));
+        foreach (var id in (string[])["no-quorum:web", "alert-failing:ops"])
+            cluster.Problems.Add(new() { Id = id, Level = ProblemLevel.Warning });
+        cluster.Run(seconds: 60);
+        Assert.Equal(4, cluster.Attempts[^1].Open.Count);
+
+        (cluster.Answer, cluster.IsQuorate) = (static (_, _) => true, true);
+        cluster.Facts = present with { Members = ["n1", "n2"], Absent = ["n3"] };
+        cluster.Problems.RemoveAt(0);
+        cluster.Run(seconds: 20);
+
+        Assert.Equal(["node:n3"], cluster.Attempts.First(static each => each.IsAccepted).Open.Select(static each => each.Incident));
     }
 
     [Fact]
@@ -171,7 +254,7 @@ public sealed class IncidentTests
 
         Assert.Equal($"web: job has recovered on {_services.Node}", _cluster.Subjects.Last());
         Assert.Equal(ListProblems(AlertKinds.ProblemBegan), ListProblems(AlertKinds.ProblemEnded));
-        Assert.Equal(0, _cluster[1].Planner.Unended.CalculateSize());
+        Assert.Equal((0, 0), (_cluster[1].Planner.Unended.Episodes.Count, _cluster[1].Planner.Unended.EventEpisodes.Count));
     }
 
     [Fact]

@@ -6,7 +6,7 @@ namespace Membership.Daemon.Alerts.Formats;
 /// <summary>Formats the bodies for <c>POST /v2/enqueue</c>, which takes one event a request.</summary>
 /// <remarks>
 /// The requests bring each incident of the message to its present state. An event that is delivered late or twice therefore neither
-/// leaves an incident open, nor resolves a newer one.
+/// pages for an incident that is over, nor resolves a newer one.
 /// </remarks>
 internal static class PagerDutyFormat
 {
@@ -17,7 +17,7 @@ internal static class PagerDutyFormat
         foreach (var events in message.Events.GroupBy(static each => each.Incident ?? $"test:{each.Key}"))
         {
             var (open, key) = (message.FindOpen(events.Key), Printable.Escape($"{message.Cluster}/{events.Key}", DedupKeyLengthMax - 16));
-            List<AlertEvent> news = [.. events.Where(static each => !AlertKinds.IsEnd(each.Kind))];
+            List<AlertEvent> news = [.. events.Where(each => open.Count > 0 ? !AlertKinds.IsEnd(each.Kind) : each.Incident is null)];
             if (news.Count > 0)
                 yield return Finish(CreateTrigger(message, AlertMessage.SelectHeadline(open.Concat(news))), "trigger", key);
             if (open.Count == 0) yield return Finish([], "resolve", key);

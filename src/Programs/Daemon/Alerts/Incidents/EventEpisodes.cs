@@ -13,14 +13,19 @@ internal sealed class EventEpisodes
     /// <summary>A service has recovered when it has run this many times as long as it ever did between two failures.</summary>
     private const int RecoveryFactor = 3;
 
-    /// <summary>How long a service must run after a single failure, which does not show how often it fails.</summary>
-    private static readonly TimeSpan FirstRecoveryTime = TimeSpan.FromMinutes(5);
+    /// <summary>How long a service must run if nobody waits for the news. Its first failures do not show how often it fails.</summary>
+    private static readonly TimeSpan PatientRecoveryTime = TimeSpan.FromMinutes(5);
 
     private static readonly TimeSpan RecoveryTimeMax = TimeSpan.FromMinutes(10);
 
     private readonly SortedDictionary<string, OpenEpisode> _open = new(StringComparer.Ordinal);
     private readonly Queue<EventEpisode> _ended = [];
+
+    /// <summary>For the incidents that have recently ended, how long the service has run. A relapse must run longer to end again.</summary>
+    private readonly Dictionary<string, TimeSpan> _recovered = [];
+
     private IncidentFacts _facts = IncidentFacts.None;
+    private bool _isQuorate;
 
     public IEnumerable<EventEpisode> All => Open.Concat(_ended);
 
@@ -28,13 +33,26 @@ internal sealed class EventEpisodes
 
     public HashSet<string> OpenIncidents => [.. _open.Keys];
 
-    /// <summary>The latest event of each open episode, including a failure that was withheld.</summary>
-    public IEnumerable<AlertEvent> LatestEvents => _open.Values.Select(static each => each.Latest);
+    /// <summary>The latest event of each open episode, even if withheld. What an isolated node saw is over when it rejoins.</summary>
+    public IEnumerable<AlertEvent> Ongoing =>
+        from open in _open.Values
+        where !open.Record.WithoutQuorum || !_isQuorate || !_facts.Members.Contains(open.Latest.About)
+        select open.Latest;
+
+    /// <summary>The services whose last move is withheld.</summary>
+    public HashSet<string> Withheld =>
+        [.. from open in _open.Values from move in open.Record.Moves where move.IsWithheld select move.Resource];
 
     /// <summary>Advances the timers. Without quorum, nothing is known to have recovered.</summary>
     public void Observe(TimeSpan step, AlertInputs inputs)
     {
-        _facts = inputs.Facts;
+        (_facts, _isQuorate) = (inputs.Facts, inputs.IsQuorate);
+        foreach (var (incident, runFor) in _recovered.ToList())
+        {
+            if (runFor < RecoveryTimeMax) _recovered[incident] = runFor + step;
+            else _recovered.Remove(incident);
+        }
+
         foreach (var (incident, open) in _open.Where(_ => inputs.IsQuorate))
         {
             var name = Incident.GetSubject(incident);
@@ -73,7 +91,10 @@ internal sealed class EventEpisodes
             if (episode.EndedUnixMs != 0)
             {
                 _ended.Enqueue(episode);
-                if (own?.Record.Key == episode.Key && _open.Remove(episode.Incident)) events.AddRange(CreateEnd(episode));
+                if (own is null || own.Record.Key != episode.Key) continue;
+                _open.Remove(episode.Incident);
+                if (own.RunFor > TimeSpan.Zero && own.StoppedFor == TimeSpan.Zero) _recovered[episode.Incident] = own.RunFor;
+                events.AddRange(CreateEnd(episode));
             }
             else if (own is not null) own.Adopt(episode);
             else if (_open.Count < ProblemEpisodes.OpenMax) _open[episode.Incident] = new OpenEpisode(episode.Clone(), Restate(episode));
@@ -85,13 +106,22 @@ internal sealed class EventEpisodes
 
     public bool HasEnded(EventEpisode episode) => _ended.Any(each => (each.Incident, each.Key) == (episode.Incident, episode.Key));
 
+    private static bool IsValid(EventEpisode episode) =>
+        Incident.IsDate(episode.BeganUnixMs) && Incident.IsDate(episode.EndedUnixMs)
+        && episode.Moves.All(static move => Incident.IsDate(move.UnixMs));
+
+    private static AlertEvent Restate(EventEpisode episode) => new(
+        episode.Kind, episode.Key, DateTimeOffset.FromUnixTimeMilliseconds(episode.BeganUnixMs), Incident.GetSubject(episode.Incident),
+        episode.Text)
+    { Incident = episode.Incident };
+
     /// <summary>Returns the end of an episode, followed by the moves that it has withheld, unless they are out of date.</summary>
-    public IEnumerable<AlertEvent> CreateEnd(EventEpisode episode)
+    private IEnumerable<AlertEvent> CreateEnd(EventEpisode episode)
     {
         var name = Incident.GetSubject(episode.Incident);
         var node = Incident.IsOfService(episode.Incident) ? _facts.Services.GetValueOrDefault(name)?.RunsOn : null;
         var text = Incident.IsOfNode(episode.Incident) ? $"{name} {(_facts.Members.Contains(name) ? "is back" : "was removed")}"
-            : node is null ? $"{name} no longer fails, because it is stopped, on hold or removed"
+            : node is null ? $"{name} no longer fails, because it is stopped or removed"
             : $"{name} has recovered on {node}";
         var at = DateTimeOffset.FromUnixTimeMilliseconds(episode.EndedUnixMs);
         yield return new AlertEvent(AlertKinds.IncidentEnded, $"{episode.Incident} {episode.Key}", at, name, text)
@@ -102,21 +132,13 @@ internal sealed class EventEpisodes
         };
         foreach (var move in episode.Moves)
         {
-            if (!move.IsWithheld || (_facts.Services.GetValueOrDefault(move.Resource)?.RunsOn ?? move.Node) != move.Node) continue;
+            if (!move.IsWithheld || !_facts.Services.TryGetValue(move.Resource, out var service)) continue;
+            if ((service.RunsOn ?? move.Node) != move.Node) continue;
             var moved = HistoryAlerts.CreateMove(
                 move.Key, DateTimeOffset.FromUnixTimeMilliseconds(move.UnixMs), move.Resource, move.FromNode, move.Node);
             yield return moved with { Detail = $"the last move while {name} was failing", Incident = episode.Incident };
         }
     }
-
-    private static bool IsValid(EventEpisode episode) =>
-        Incident.IsDate(episode.BeganUnixMs) && Incident.IsDate(episode.EndedUnixMs)
-        && episode.Moves.All(static move => Incident.IsDate(move.UnixMs));
-
-    private static AlertEvent Restate(EventEpisode episode) => new(
-        episode.Kind, episode.Key, DateTimeOffset.FromUnixTimeMilliseconds(episode.BeganUnixMs), Incident.GetSubject(episode.Incident),
-        episode.Text)
-    { Incident = episode.Incident };
 
     private AlertEvent Update(AlertEvent alert)
     {
@@ -125,8 +147,8 @@ internal sealed class EventEpisodes
         else if (_open.Count < ProblemEpisodes.OpenMax)
         {
             var record = new EventEpisode { Incident = incident, Kind = alert.Kind, Key = alert.Key, Text = alert.Text };
-            record.BeganUnixMs = alert.At.ToUnixTimeMilliseconds();
-            _open[incident] = new OpenEpisode(record, alert);
+            (record.BeganUnixMs, record.WithoutQuorum) = (alert.At.ToUnixTimeMilliseconds(), !_isQuorate);
+            _open[incident] = new OpenEpisode(record, alert) { RunFor = _recovered.GetValueOrDefault(incident) };
         }
 
         return alert;
@@ -180,10 +202,9 @@ internal sealed class EventEpisodes
         var (incident, name) = (open.Record.Incident, Incident.GetSubject(open.Record.Incident));
         if (!Incident.IsOfService(incident)) return true;
         if (_facts.Services.GetValueOrDefault(name) is not { IsRunning: true }) return open.StoppedFor >= ProblemEpisodes.SettleTime;
-        var neededMs = open.Record.FailureCount <= 1 && !wasCritical
-            ? FirstRecoveryTime.TotalMilliseconds
-            : Math.Min((double)open.Record.LongestRunMs * RecoveryFactor, RecoveryTimeMax.TotalMilliseconds);
-        return open.RunFor.TotalMilliseconds >= neededMs;
+        var isAwaited = wasCritical || open.Record.Moves.Any(static move => move.IsWithheld);
+        var neededMs = Math.Min((double)open.Record.LongestRunMs * RecoveryFactor, RecoveryTimeMax.TotalMilliseconds);
+        return open.RunFor.TotalMilliseconds >= neededMs && (isAwaited || open.RunFor >= PatientRecoveryTime);
     }
 
     private sealed class OpenEpisode(EventEpisode record, AlertEvent latest)

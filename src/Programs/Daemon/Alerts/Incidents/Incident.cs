@@ -13,7 +13,7 @@ internal static class Incident
     private static readonly ProblemKind[] ServiceKinds =
     [
         ProblemKind.ResourceDown, ProblemKind.ResourceUnknown, ProblemKind.ResourceMoving, ProblemKind.ResourceFailures,
-        ProblemKind.ResourceChecksFail,
+        ProblemKind.ResourceChecksFail, ProblemKind.HeldResourceFaulty,
     ];
 
     private static readonly ProblemKind[] NodeKinds = [ProblemKind.NodeLost, ProblemKind.NodeFrozen, ProblemKind.NodeNotAdmitted];

@@ -1,3 +1,4 @@
+using Membership.Configuration;
 using Membership.V1;
 
 namespace Membership.Daemon.Alerts.Incidents;
@@ -13,13 +14,14 @@ internal sealed class IncidentTracker
 
     private readonly ProblemEpisodes _problems = new();
     private readonly EventEpisodes _events = new();
+    private readonly AnnouncedPlacements _placements = new();
     private readonly List<ProblemEpisode> _storedProblems = [];
     private readonly List<EventEpisode> _storedEvents = [];
     private TimeSpan? _observedAt;
     private TimeSpan _quorateFor;
 
     /// <summary>The events that describe the open incidents as they are now.</summary>
-    public IEnumerable<AlertEvent> Open => _events.LatestEvents.Concat(_problems.Open.Select(_problems.CreateEvent));
+    public IEnumerable<AlertEvent> Open => _events.Ongoing.Concat(_problems.Ongoing.Select(_problems.CreateEvent));
 
     /// <summary>Advances the timers, and returns those of the observed events that the receivers get.</summary>
     public List<AlertEvent> Observe(AlertInputs inputs)
@@ -28,9 +30,15 @@ internal sealed class IncidentTracker
         (_observedAt, _quorateFor) = (inputs.Now, _quorateFor + (inputs.IsQuorate ? step : TimeSpan.Zero));
         _storedProblems.AddRange(inputs.Stored?.Episodes ?? []);
         _storedEvents.AddRange(inputs.Stored?.EventEpisodes ?? []);
+        _placements.Restore(inputs.Stored?.Placements ?? []);
         _problems.Observe(step, inputs);
         _events.Observe(step, inputs);
-        return Admit(inputs.Events);
+        var admitted = Admit(inputs.Events);
+        foreach (var move in admitted.Where(static each => each.Kind == AlertKinds.ResourceMoved))
+            _placements.OnAnnounced(move.About, move.Node ?? "");
+        if (inputs.IsQuorate) _placements.Observe(step, inputs.Facts, _events.Withheld.Contains);
+        if (inputs.IsQuorate && _quorateFor >= StartTime) _placements.ForgetRemoved(inputs.Facts);
+        return admitted;
     }
 
     public List<AlertEvent> Admit(IReadOnlyList<AlertEvent> observed) => [.. observed.Select(_events.Admit).OfType<AlertEvent>()];
@@ -45,11 +53,15 @@ internal sealed class IncidentTracker
 
     public List<AlertEvent> DeclareProblems(DateTimeOffset clock) => _problems.Declare(clock, _events.OpenIncidents);
 
+    /// <inheritdoc cref="AnnouncedPlacements.TakeMoves"/>
+    public List<AlertEvent> TakeMovesSinceStart(AlertInputs inputs) => _placements.TakeMoves(inputs.Clock, inputs.Facts);
+
     /// <summary>Ends the stored episodes that no member remembers, as after a power failure, unless they have begun again.</summary>
     public List<AlertEvent> EndForgotten(AlertInputs inputs)
     {
         if (_quorateFor < StartTime || !inputs.IsQuorate || _storedProblems.Count + _storedEvents.Count == 0) return [];
-        var (open, unsettled, now) = (Open.Select(static each => each.Incident).ToHashSet(), _problems.ListUnsettled(), inputs.Clock);
+        var (open, unsettled, now) = (_events.OpenIncidents, _problems.ListUnsettled(), inputs.Clock);
+        open.UnionWith(_problems.Open.Select(static each => each.Incident));
         unsettled.UnionWith(inputs.Facts.Absent.Select(Incident.OfNode));
         _storedEvents.RemoveAll(each => open.Contains(each.Incident) || _events.HasEnded(each));
         _storedProblems.RemoveAll(each => open.Contains(each.Incident)
@@ -75,9 +87,10 @@ internal sealed class IncidentTracker
     /// <summary>Returns this node's knowledge, for the other members.</summary>
     public AlertReport CreateReport() => new() { Episodes = { _problems.All }, EventEpisodes = { _events.All }, HasEventEpisodes = true };
 
-    /// <summary>Returns the episodes whose end the next daemon may have to report.</summary>
+    /// <summary>Returns the episodes whose end, and the placements whose change, the next daemon may have to report.</summary>
     public AlertReport ListUnended() => new()
     {
+        Placements = { _placements.Nodes.ToDictionary() },
         Episodes = { _problems.Open.Concat(_storedProblems).DistinctBy(static each => (each.Problem, each.BeganUnixMs)) },
         EventEpisodes =
         {

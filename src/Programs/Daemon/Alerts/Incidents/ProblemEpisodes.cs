@@ -22,6 +22,7 @@ internal sealed class ProblemEpisodes
     private readonly Dictionary<(string Problem, long BeganUnixMs), ProblemEpisode> _episodes = [];
     private readonly Dictionary<string, Observation> _observations = [];
     private IncidentFacts _facts = IncidentFacts.None;
+    private bool _isQuorate;
 
     /// <summary>The known episodes, oldest first. An instance is never modified.</summary>
     public IEnumerable<ProblemEpisode> All =>
@@ -29,11 +30,15 @@ internal sealed class ProblemEpisodes
 
     public IEnumerable<ProblemEpisode> Open => All.Where(static each => each.EndedUnixMs == 0);
 
+    /// <summary>The open episodes, without those that ended in effect when an isolated node rejoined.</summary>
+    public IEnumerable<ProblemEpisode> Ongoing => Open.Where(each => !each.WithoutQuorum || !_isQuorate
+        || (_observations.GetValueOrDefault(each.Problem) is { IsListed: true } && !ProblemKind.AlertFailing.Matches(each.Problem)));
+
     /// <summary>Advances the timers. Notes do not count as problems, and a hidden problem neither begins nor ends.</summary>
     /// <remarks>Without quorum the state of the resources is unknown, so an unlisted problem may still exist.</remarks>
     public void Observe(TimeSpan step, AlertInputs inputs)
     {
-        _facts = inputs.Facts;
+        (_facts, _isQuorate) = (inputs.Facts, inputs.IsQuorate);
         var listed = inputs.Problems.Where(static each => each.Level >= ProblemLevel.Warning)
             .DistinctBy(static each => each.Id).ToDictionary(static each => each.Id);
         var open = Open.DistinctBy(static each => each.Problem).ToDictionary(static each => each.Problem);
@@ -82,7 +87,14 @@ internal sealed class ProblemEpisodes
                 if (open.FindLast(each => each.Problem == problem.Id) is { } episode)
                     changes.Add(new ProblemEpisode(episode) { Level = problem.Level, WasWarning = true });
                 else if (room-- > 0)
-                    changes.Add(new() { Problem = problem.Id, BeganUnixMs = unixMs, Level = problem.Level, Incident = incident.Key });
+                    changes.Add(new ProblemEpisode
+                    {
+                        Problem = problem.Id,
+                        BeganUnixMs = unixMs,
+                        Level = problem.Level,
+                        Incident = incident.Key,
+                        WithoutQuorum = !_isQuorate,
+                    });
             }
         }
 

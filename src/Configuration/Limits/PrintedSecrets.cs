@@ -1,0 +1,32 @@
+using System.Text.RegularExpressions;
+
+namespace Membership.Settings;
+
+/// <summary>Recognizes passwords in a program's output by their surroundings. They may come from the program's own configuration.</summary>
+public static partial class PrintedSecrets
+{
+    /// <summary>Returns the values after the name of a secret or an authorization scheme, and the passwords in URLs.</summary>
+    public static IEnumerable<string> List(string text) =>
+        from match in NamedValuePattern().Matches(text).Where(static each => IsSecret(each.Groups["name"].Value))
+            .Concat(CredentialPattern().Matches(text))
+        let value = match.Groups["value"].Value
+        where value.Length >= RepeatedSecrets.LengthMin && !value.StartsWith(InlineSecrets.Placeholder[..^1], StringComparison.Ordinal)
+        select value;
+
+    private static bool IsSecret(string name) => name[0] == '-' ? InlineSecrets.IsSecretOption(name) : InlineSecrets.IsSecretName(name);
+
+    /// <summary>Matches <c>name=value</c>, <c>name: value</c> and <c>--name value</c>, also in JSON, but not <c>/path/name: error</c>.</summary>
+    [GeneratedRegex("""
+        (?<![\w-]) (?: (?<name>(?>[\w-]+)) ["']? [ ]? (?: = | (?<!/\S{0,256}): ) [ ]? | (?<name>-(?>[\w-]+)) [ ]+ )
+        (?= "(?<value>[^"\n]{1,256}) | '(?<value>[^'\n]{1,256}) | (?!(?:Basic|Bearer)[ ]) (?<value>[^\s"']{0,255}[^\s"'),;]) )
+        """, RegexOptions.IgnorePatternWhitespace)]
+    private static partial Regex NamedValuePattern();
+
+    /// <summary>Matches a URL, also one whose end was cut off, a MySQL data source name, and an Authorization header.</summary>
+    [GeneratedRegex("""
+        ://[^\s"/:@\[]{0,256} : (?!\d+(?:/|\.\.\.)) (?: (?<value>[^\s"]{1,256})@ | (?<value>[^\s"@]{1,256})\.\.\. )
+        | :(?<value>[^\s:]{1,256})@(?:tcp|unix)\(
+        | (?i:authorization) ["']? [ ]? [=:] [ ]? ["']? (?:Basic|Bearer) [ ] (?<value>[^\s"']{1,2048})
+        """, RegexOptions.IgnorePatternWhitespace)]
+    private static partial Regex CredentialPattern();
+}
