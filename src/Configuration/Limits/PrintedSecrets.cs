@@ -15,7 +15,7 @@ public static partial class PrintedSecrets
 
     private static bool IsSecret(string name) => name[0] == '-' ? InlineSecrets.IsSecretOption(name) : InlineSecrets.IsSecretName(name);
 
-    /// <summary>Matches <c>name=value</c>, <c>name: value</c> and <c>--name value</c>, also in JSON, but not <c>/path/name: error</c>.</summary>
+    /// <summary>Matches a name and its value as on a command line, in JSON or in YAML, but not <c>/path/name: error</c>.</summary>
     [GeneratedRegex("""
         (?<![\w-]) (?: (?<name>(?>[\w-]+)) ["']? [ ]? (?: = | (?<!/\S{0,256}): ) [ ]? | (?<name>-(?>[\w-]+)) [ ]+ )
         (?= "(?<value>[^"\n]{1,256}) | '(?<value>[^'\n]{1,256}) | (?!(?:Basic|Bearer)[ ]) (?<value>[^\s"']{0,255}[^\s"'),;]) )
