@@ -50,12 +50,14 @@ def compile_descriptors() -> Any:
         file.ClearField("service")
         if file.name == "membership/v1/access.proto":
             # Only the services use the roles, which the daemon enforces.
-            for field in "extension", "enum_type", "dependency":
+            for field in "extension", "dependency":
                 file.ClearField(field)
+            file.enum_type.remove(next(enum for enum in file.enum_type if enum.name == "Role"))
         if file.name == "membership/v1/problems.proto":
             # Only the daemons exchange reports, and nothing else uses the sessions of the web page.
-            for name in "ProblemReport", "AlertReport", "ProblemEpisode":
-                file.message_type.remove(next(message for message in file.message_type if message.name == name))
+            for message in list(file.message_type):
+                if message.name not in ("Problem", "HideProblemRequest", "HideProblemResponse", "HiddenProblem"):
+                    file.message_type.remove(message)
             file.dependency.remove("membership/v1/login.proto")
     return descriptors
 
