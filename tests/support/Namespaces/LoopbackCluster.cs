@@ -183,7 +183,12 @@ public sealed class LoopbackCluster : IAsyncDisposable
         }
         finally
         {
-            if (Directory.Exists(Folder)) Directory.Delete(Folder, recursive: true);   // The check makes a second disposal harmless.
+            if (Directory.Exists(Folder))   // The check makes a second disposal harmless.
+            {
+                // A keeper outlives its daemon, and could create a file while the folder is being emptied.
+                Directory.Move(Folder, $"{Folder}.deleted");
+                Directory.Delete($"{Folder}.deleted", recursive: true);
+            }
         }
 
         Errors.ThrowIfAny();
