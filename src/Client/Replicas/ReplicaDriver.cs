@@ -21,7 +21,7 @@ internal abstract class ReplicaDriver : IReplicaEffects, IResumableWaiter, IAsyn
     private long? _newGeneration;   // reported once the application can read it
     private (ReplicaPhase Phase, string Text)? _obstacle;
 
-    protected ReplicaDriver(MembershipClient client, string name, ReplicaOptions options, bool awaitsDaemon)
+    protected ReplicaDriver(MembershipClient client, string name, ReplicaOptions options, bool awaitsDaemon, KeyOfCommand? keyOf)
     {
         ArgumentNullException.ThrowIfNull(client);
         ReplicaNames.Validate(name);
@@ -30,8 +30,9 @@ internal abstract class ReplicaDriver : IReplicaEffects, IResumableWaiter, IAsyn
         (_client, Name, _awaitsDaemon, _stopped) = (client, name, awaitsDaemon, _stopping.Token);
         Core = new ReplicaCore(self, options.AbandonAfter, this);
         Reporter = new ReplicaReporter(name, options, client.Options);
-        _session = new ReplicaSession(this, client, self.Id, ReplicaNames.Prefix + name);
-        _checkpoint = new ReplicaCheckpoint(this, client.Checkpoints, ReplicaNames.Prefix + name);
+        string fullName = (keyOf is null ? ReplicaNames.Prefix : ReplicaNames.CachePrefix) + name;
+        _session = new ReplicaSession(this, client, self.Id, fullName);
+        _checkpoint = new ReplicaCheckpoint(this, client.Checkpoints, fullName);
     }
 
     public string Name { get; }
@@ -143,6 +144,8 @@ internal abstract class ReplicaDriver : IReplicaEffects, IResumableWaiter, IAsyn
     /// <summary>Lets readers see the current state. Called under the lock.</summary>
     protected abstract void Publish();
 
+    protected abstract void OnTickAsFirstReplica();
+
     protected abstract long GetStartTimestamp(IReplicaWrite write);
 
     protected void SendQueued() => _session.SendQueued();
@@ -201,6 +204,7 @@ internal abstract class ReplicaDriver : IReplicaEffects, IResumableWaiter, IAsyn
         {
             _tickedAt = Time.GetTimestamp();
             core.OnTick();
+            if (core.Phase == ReplicaPhase.Active && core.Followed.Replicas[0].Id == core.Self.Id) OnTickAsFirstReplica();
             var timeout = _client.Options.SendTimeout == Timeout.InfiniteTimeSpan ? TimeSpan.MaxValue : _client.Options.SendTimeout;
             core.Writes.Expire(
                 write => Time.GetElapsedTime(GetStartTimestamp(write)) >= timeout, $"The SendTimeout has passed. {Status.Description}");

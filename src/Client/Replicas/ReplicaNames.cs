@@ -6,6 +6,7 @@ namespace Membership.Client.Replicas;
 internal static class ReplicaNames
 {
     public const string Prefix = "@state/";
+    public const string CachePrefix = "@cache/";
     private const int NameBytesMax = 200;
 
     /// <summary>Returns the reason that a text cannot name a state, or null.</summary>

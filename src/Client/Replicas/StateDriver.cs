@@ -1,11 +1,12 @@
 namespace Membership.Client.Replicas;
 
 /// <summary>The part of a replica's driver that calls the application's state.</summary>
-internal sealed class StateDriver<TState, TResult>(MembershipClient client, string name, ReplicaOptions? options, bool awaitsDaemon)
-    : ReplicaDriver(client, name, options ?? new ReplicaOptions(), awaitsDaemon)
+internal sealed class StateDriver<TState, TResult>(
+    MembershipClient client, string name, ReplicaOptions? options, bool awaitsDaemon, StateHooks<TState>? hooks = null)
+    : ReplicaDriver(client, name, options ?? new ReplicaOptions(), awaitsDaemon, hooks?.KeyOf)
     where TState : class, IReplicatedState<TState, TResult>, new()
 {
-    private TState _state = new();
+    private TState _state = hooks?.Create() ?? new();
     private volatile TState? _published;
     private PendingWrite<TResult>? _latestWrite;
     private bool _isApplying;
@@ -28,7 +29,11 @@ internal sealed class StateDriver<TState, TResult>(MembershipClient client, stri
     public Task WaitUntilAsync(Func<TState, bool> condition, CancellationToken cancellationToken) =>
         WhenAsync(() => _published is { } state && condition(state), cancellationToken);
 
-    public Task<TResult> WriteAsync(byte[] command, CancellationToken cancellationToken)
+    public Task<TResult> WriteAsync(byte[] command, CancellationToken cancellationToken) =>
+        WriteAsync(command, isExtended: false, cancellationToken);
+
+    /// <summary>Submits a write. An extended one is unknown to the SDK of 0.2.0, and is refused while such a replica runs.</summary>
+    public Task<TResult> WriteAsync(byte[] command, bool isExtended, CancellationToken cancellationToken)
     {
         if (cancellationToken.IsCancellationRequested) return Task.FromCanceled<TResult>(cancellationToken);
         var write = new PendingWrite<TResult>(command, Time.GetTimestamp(), isLone: _latestWrite?.Task.IsCompleted ?? true, Reporter);
@@ -46,6 +51,9 @@ internal sealed class StateDriver<TState, TResult>(MembershipClient client, stri
 
         void Refuse(MembershipReason reason, string cause) => write.Fail(ReplicatedWriteException.NotApplied(reason, cause));
     }
+
+    /// <summary>Waits until the copy of a cache has every write to a key that was acknowledged before the call.</summary>
+    public ValueTask WaitUntilFreshAsync(int key, CancellationToken cancellationToken) => new(SynchronizeAsync(cancellationToken));
 
     public async Task SynchronizeAsync(CancellationToken cancellationToken)
     {
@@ -110,7 +118,7 @@ internal sealed class StateDriver<TState, TResult>(MembershipClient client, stri
         RunTransfer("LoadAsync", transfer.Id, () => Core.IsCurrent(transfer), async () =>
         {
             using var source = new SnapshotReadStream(this, transfer);
-            var loaded = await TState.LoadAsync(source, format).ConfigureAwait(false)
+            var loaded = await (hooks?.LoadAsync ?? TState.LoadAsync)(source, format).ConfigureAwait(false)
                 ?? throw new InvalidDataException("It returned null.");
             await source.CopyToAsync(Stream.Null).ConfigureAwait(false);   // Only the end shows that the donor's Save has succeeded.
             Feed(core =>
@@ -127,6 +135,8 @@ internal sealed class StateDriver<TState, TResult>(MembershipClient client, stri
         _published = _state;
         OnPublished?.Invoke(_state);
     }
+
+    protected override void OnTickAsFirstReplica() => hooks?.OnTickAsFirstReplica?.Invoke(_state);
 
     protected override long GetStartTimestamp(IReplicaWrite write) => ((PendingWrite<TResult>)write).StartedAt;
 
