@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Builds every package of a release: deb, rpm, the tarball, the three NuGet packages and the Python wheel, with SHA256SUMS.
+# Builds every package of a release: deb, rpm, the tarball, the NuGet packages and the Python wheel, with SHA256SUMS.
 #   packaging/release.sh [--sign KEY] [FOLDER]      into .build/release, which is replaced, or into a folder that is new or empty
 # With --sign, its subfolder "apt" is a repository that is signed with that key of your GnuPG keyring, which needs dpkg-dev and gnupg.
 # Needs what packaging/debian/build.sh needs, and the Debian packages rpm, python3-pip and python3-wheel.
@@ -33,7 +33,7 @@ trap 'rm -rf "$work"' EXIT
 mkdir "$work/packages"
 
 "$root/packaging/debian/build.sh" "$work/packages" | sed '/^compiling/!d' >&2
-for project in Client Testing DistributedLock; do
+for project in Client Testing DistributedLock AspNetCore; do
     echo "packing Membership.$project ..." >&2
     dotnet pack "$root/src/$project" -o "$work/packages" -nodeReuse:false -v quiet -clp:NoSummary >&2
 done

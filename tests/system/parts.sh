@@ -311,6 +311,7 @@ check_release() (
     packaging/release.sh --sign 'Test key' && tests/system/Packages/apt-upgrade.sh .build/release/apt 4b542a6b || exit 1
     cd .build/release && sha256sum --check --strict --quiet SHA256SUMS || exit 1
     diff <(cut -c 67- SHA256SUMS | sed -E 's/[-_.][0-9].*\.(deb|rpm|gz|nupkg|whl)$/ \1/' | LC_ALL=C sort) - <<END
+Membership.AspNetCore nupkg
 Membership.Client nupkg
 Membership.DistributedLock nupkg
 Membership.Testing nupkg

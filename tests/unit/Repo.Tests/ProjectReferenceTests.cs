@@ -43,6 +43,7 @@ public class ProjectReferenceTests
         ["Page"] = ["Changes", "Web"],
         ["Cli"] = ["Changes", "Import"],
         ["DistributedLock"] = ["Client"],
+        ["AspNetCore"] = ["Client"],
     };
 
     private static readonly string[] ProtocolCores =
