@@ -4,6 +4,7 @@ set -uo pipefail
 cd "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")" || exit 74
 
 source tests/tiers/stages.sh
+source tests/tiers/help.sh
 source tests/tiers/build.sh
 source tests/tiers/projects.sh
 source tests/tiers/searches.sh
@@ -24,10 +25,21 @@ usage: ./test.sh [STAGE...]                 one build, the linters and the quick
        ./test.sh deep [next | PART...]      long searches with fresh seeds
 
 "next" runs the part whose last pass is oldest according to $record_file. Without "next" or a part, the tier runs for hours.
+"./test.sh TIER --help" describes the stages or parts of a tier.
 
 END
     printf '%s\n' "stages: ${gate_stages[*]} fuzz" "daemons: ${daemons_stages[*]}" "system: ${system_parts[*]}" "deep: ${deep_parts[*]}" |
         fmt -s -w 132
+}
+
+# describe_tier TIER
+describe_tier() {
+    case $1 in
+        daemons) describe_parts daemons tests/tiers/daemons.sh "${daemons_stages[@]}" ;;
+        system) describe_parts system tests/system/parts.sh "${system_parts[@]}" ;;
+        deep) describe_parts deep tests/tiers/deep.sh "${deep_parts[@]}" ;;
+        *) usage && printf '\nThe stages of ./test.sh:\n' && describe_parts gate tests/tiers/gate.sh "${gate_stages[@]}" fuzz ;;
+    esac
 }
 
 # check_names KIND "KNOWN..." NAME...
@@ -40,7 +52,7 @@ check_names() {
     done
 }
 
-[[ " $* " != *' -h '* && " $* " != *' --help '* ]] || { usage; exit 0; }
+[[ " $* " != *' -h '* && " $* " != *' --help '* ]] || { describe_tier "$1"; exit; }
 
 export MEMBERSHIP_NO_WATCHDOG=1 DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1 DOTNET_SKIP_FIRST_TIME_EXPERIENCE=1
 # Most of these processes end before profile-guided optimization pays off. Without it, Coyote takes half as long. A background

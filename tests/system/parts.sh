@@ -1,10 +1,12 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2034  # tests/tiers reads "system_parts" and "hang_limit"
 # The parts of "./test.sh system": slow tests with real daemons, network namespaces, systemd, a browser and the Debian package.
-# tests/tiers/slow.sh runs them. Each part is a stage that takes at most 20 minutes on two cores.
+# tests/tiers/slow.sh runs them. Each part is a stage that takes at most 20 minutes on two cores, not counting the compilation of the
+# native programs and the first build of the guests' image.
 #
-# To add a part, write a function system_NAME and append NAME to system_parts. If it runs xunit tests, add their filter to system_filters:
-# the part "cluster" runs every test with [Trait("Depth", "system")] that no other part selects, so no such test is left out.
+# To add a part, write a function system_NAME and append NAME to system_parts. The comment above the function is the part's description,
+# which "./test.sh system --help" prints. If the part runs xunit tests, add their filter to system_filters: the part "cluster" runs every
+# test with [Trait("Depth", "system")] that no other part selects, so no such test is left out.
 
 system_parts=(owners python-faults client-faults cluster quorum configuration fencing diagnosis migration differential routers pacemaker
     corosync browser agents containers databases postgresql-manual postgresql-pool balancer balancer-layouts balancer-firewalls
@@ -70,10 +72,10 @@ run_system_part() {
     run_system_tests "(${filter#|})" "$2"
 }
 
-# The Python client while daemons freeze, crash and restart. Its tests add these cases at this depth.
+# The Python client while daemons freeze, crash and restart.
 system_python-faults() { daemons_python; }
 
-# A .NET and a Python client with three endpoints, while each daemon is silent, frozen, isolated, killed and restarted. Counts as one test.
+# A .NET and a Python client with three endpoints, while each daemon is silent, frozen, isolated, killed and restarted.
 system_client-faults() {
     if ((EUID != 0)); then
         echo "skipped: this test creates namespaces, which needs root"
@@ -91,7 +93,7 @@ list_system_test_files() {
     done
 }
 
-# Failover, locks, packet loss, the manuals and all other system tests.
+# Failover, locks, packet loss, remote clients, the manual's examples, and every system test that belongs to no other part.
 system_cluster() {
     local name names projects filter=''
     read -ra names <<<"${system_filters[*]}"
@@ -104,10 +106,11 @@ system_cluster() {
 # Each quorum mode and the witness through partitions.
 system_quorum() { run_system_part quorum '^tests/system/EndToEnd/'; }
 
-# Joining nodes, and applying and repairing a managed configuration.
+# Joining nodes, applying and repairing a managed configuration, and key rotation.
 system_configuration() { run_system_part configuration '^tests/system/EndToEnd/'; }
 
-# Fence devices that fail, are slow or report a false result, watchdogs, and maintenance that must fence nobody.
+# Fence devices that fail, are slow or report a false result; watchdogs; and clean stops, holds and services started by hand, which must
+# fence nobody.
 system_fencing() { run_system_part fencing '^tests/system/EndToEnd/'; }
 
 # Breaks a running cluster in many ways, and checks that mbr status names the fault and that its advice repairs it.
@@ -116,19 +119,22 @@ system_diagnosis() { run_system_part diagnosis '^tests/system/EndToEnd/'; }
 # Takes over from Debian's heartbeat, keepalived and ucarp while they serve.
 system_migration() { run_system_part migration '^tests/system/EndToEnd/'; }
 
-# keepalived and heartbeat beside the unedited imports of their files, through the same faults.
+# In the lab: keepalived and heartbeat beside the unedited imports of their files, through the same faults. Compares who serves and which
+# scripts were called.
 system_differential() { run_lab_part differential; }
 
 # VRRP and CARP against Debian's keepalived and ucarp, virtual MAC addresses and routes.
 system_routers() { run_system_part routers '^tests/system/EndToEnd/'; }
 
-# Compares imported configurations with Debian's Pacemaker, and takes over from it while it serves.
+# Compares imported configurations with crm_simulate, takes over from Debian's Pacemaker while it serves, and goes back.
+# MEMBERSHIP_CIB_DIR adds a folder of CIBs.
 system_pacemaker() {
     tests/system/unpack-packages.sh pacemaker || echo "could not unpack Pacemaker: the tests that need it are skipped"
     run_system_part pacemaker '^tests/(system/EndToEnd|integration/Daemon.Tests)/'
 }
 
-# corosync's libraries, its tools and Pacemaker on membership-corosync, compared with Debian's corosync.
+# Debian's corosync libraries and tools on membership-corosync, where their output must equal that on corosync; misbehaving clients; and
+# Pacemaker with fencing through five faults.
 system_corosync() {
     tests/system/unpack-packages.sh pacemaker corosync || echo "could not unpack corosync and its clients: their tests are skipped"
     run_system_part corosync '^tests/system/EndToEnd/'
@@ -140,7 +146,8 @@ system_shared-state() { run_system_part shared-state '^tests/system/EndToEnd/'; 
 # Host names in links, through DNS outages, wrong answers and changed addresses.
 system_host-names() { run_system_part host-names '^tests/system/EndToEnd/'; }
 
-# The web page in Chromium: read-only, in the demo, and through its packaged unit.
+# The web page in Chromium, at desktop and phone width: read-only, in the demo, and through its packaged unit in the lab. Leaves
+# screenshots in .build/page. With REWRITE=1, also updates docs/images/page.png.
 system_browser() { run_lab_part browser; }
 
 # Debian's OCF agents with their real programs.
@@ -155,7 +162,7 @@ system_network-recipes() {
     run_system_part network-recipes '^tests/system/EndToEnd/'
 }
 
-# Containers under podman and systemd-nspawn.
+# Containers under podman and systemd-nspawn, on an image that the test builds.
 system_containers() {
     tests/system/unpack-packages.sh containers || echo "could not unpack podman and systemd-nspawn: their tests are skipped"
     run_system_part containers '^tests/system/EndToEnd/'
@@ -167,35 +174,37 @@ run_lab_part() {
     run_system_part "$1" '^tests/system/EndToEnd/'
 }
 
-# The lab's own cables, power switches and confinement.
+# The cables, power switches and confinement of the lab itself (tests/system/Lab): Debian hosts with systemd and real services.
 system_lab() { run_lab_part lab; }
 
-# Each cable and each path of a pair, of a pair with a witness and of three nodes. The tables appear in .build/ties.
+# In the lab: each cable and each path of a pair, of a pair with a witness and of three nodes, compared with mbr whatif. The tables appear
+# in .build/ties.
 system_ties() { run_lab_part ties; }
 
-# Virtual IPs while systemd-networkd or NetworkManager removes and restores the host's own addresses.
+# In the lab: virtual IPs while systemd-networkd or NetworkManager removes and restores the host's own addresses.
 system_host-addresses() { run_lab_part host-addresses; }
 
-# needrestart, package upgrades and reboots under systemd.
+# In the lab: needrestart, package upgrades and reboots.
 system_patch-day() { run_lab_part patch-day; }
 
-# Debian's Ansible builds, changes and repairs a cluster with the packaged role.
+# In the lab: Debian's Ansible builds, changes and repairs a cluster with the packaged role.
 system_ansible() { run_lab_part ansible; }
 
-# Power losses of the owner and of the sender of alerts reach a webhook, a command and a mailbox. A service that keeps crashing is
-# one incident, also in Alertmanager.
+# In the lab: power losses of the owner and of the sender of alerts reach a webhook, a command and a mailbox. A service that keeps
+# crashing is one incident, also in Alertmanager.
 system_alerts() {
     tests/system/unpack-packages.sh alertmanager || echo "could not unpack prometheus-alertmanager"
     run_lab_part alerts
 }
 
-# Real services through the faults and operations that MEMBERSHIP_TEST_SEED draws, for MEMBERSHIP_FAULT_MINUTES.
-# The programs are the native ones, because a daemon that compiles its code as it starts can outlast the grace on a busy host.
+# In the lab: real services through the faults and operations that MEMBERSHIP_TEST_SEED draws, for MEMBERSHIP_FAULT_MINUTES. See
+# tests/system/EndToEnd/Generative/README.md.
 system_generative() { prepare_generative && run_generative .build/native; }
 
 prepare_generative() { tests/system/Lab/image.sh >/dev/null && packaging/debian/build.sh --programs; }
 
 # run_generative PROGRAM_FOLDER
+# The programs are the native ones, because a daemon that compiles its code as it starts can outlast the grace on a busy host.
 run_generative() {
     echo "the steps appear in .build/generative.steps"
     : >.build/generative.steps
@@ -203,7 +212,7 @@ run_generative() {
         run_system_part generative '^tests/system/EndToEnd/'
 }
 
-# The generative test must notice a keeper that kills its resources at the end of a lease. Counts as one test.
+# The generative test must notice a keeper that kills its resources at the end of a lease.
 system_generative-mutant() {
     local tree=.build/generative-mutant
     prepare_generative && rm -rf "$tree" && mkdir -p "$tree/programs" || return 1
@@ -219,20 +228,22 @@ system_generative-mutant() {
     fi
 }
 
-# Debian's PostgreSQL under random faults, and Redis through its OCF agent. MEMBERSHIP_FAULT_ROUNDS sets the number of faults.
+# Debian's PostgreSQL through each kind of fault, including damaged WAL, and an administrator's changes, while clients write; and Redis
+# with roles through its OCF agent. MEMBERSHIP_FAULT_ROUNDS sets the number of faults.
 system_databases() {
     tests/system/unpack-packages.sh agents databases || echo "could not unpack PostgreSQL and Redis: their tests are skipped"
     run_system_part databases '^tests/system/EndToEnd/'
 }
 
-# PostgreSQL's settings, backups and upgrades as the manual describes them, also with the oldest and the newest supported version.
+# PostgreSQL's parameters, backups, recovery and upgrades as the manual describes them. With micromamba, also version 14 and the newest
+# one from conda-forge.
 system_postgresql-manual() {
     tests/system/unpack-packages.sh databases || echo "could not unpack PostgreSQL: its tests are skipped"
     tests/system/unpack-postgresql.sh 14 newest || echo "could not install the other versions of PostgreSQL: their tests are skipped"
     run_system_part postgresql-manual '^tests/system/EndToEnd/'
 }
 
-# pgbench through PgBouncer across switchovers and restarts.
+# In the lab: pgbench through PgBouncer across ten switchovers and restarts.
 system_postgresql-pool() { run_lab_part postgresql-pool; }
 
 # DistributedLock's documented behaviour on real daemons and, as a control, on its own provider with Debian's Redis.
@@ -246,62 +257,69 @@ system_distributed-lock() {
     fi
 }
 
-# Load balancing in network namespaces, through drains, failed servers, a frozen director and a power loss.
+# Load balancing in network namespaces, through drains, failed servers, a frozen director, and a power loss under 1,000 connections.
 system_balancer() { tests/system/Balancer/run.sh; }
 
-# Nodes that both balance and serve, and a balancer with a thousand servers.
+# Nodes that both balance and serve, clients on the nodes, source NAT, and a balancer with a thousand servers.
 system_balancer-layouts() { tests/system/Balancer/layouts.sh; }
 
-# Balancers and a virtual MAC address beside Debian's ufw and firewalld.
+# Balancers and a virtual MAC address beside Debian's ufw and firewalld, through a reload of each.
 system_balancer-firewalls() { tests/system/Balancer/firewalls.sh; }
 
-# Debian guests under QEMU, and a virtual machine that fails over between them. Builds the guests' image and the native programs.
+# Debian guests under QEMU (tests/system/Guests), and a libvirt domain that fails over between them.
 system_guests() { tests/system/Guests/run.sh machines virtual-machines; }
 
-# PPP over a null-modem cable between the guests, and IPVS under keepalived.
+# PPP over a null-modem cable between the guests, and IPVS under keepalived --check.
 system_guest-serial-ipvs() { tests/system/Guests/run.sh serial-ipvs; }
 
-# LVM and a file system on the guests' shared disk, through power loss, partitions, a freeze and failed stops.
+# LVM and ext4 on the guests' shared disk, through power loss, partitions, a freeze and failed stops.
 system_guest-storage() { tests/system/Guests/run.sh shared-storage; }
 
 # The guests as NFS servers and NFS clients.
 system_guest-nfs() { tests/system/Guests/run.sh nfs-server nfs-client; }
 
-# DRBD's kernel module on a pair with fence devices, and on a pair with a witness.
+# DRBD's kernel module through each kind of fault, on a pair of guests with fence devices.
 system_guest-drbd() { tests/system/Guests/run.sh drbd-pair; }
+
+# DRBD's kernel module through each kind of fault, on a pair of guests with a witness.
 system_guest-drbd-witness() { tests/system/Guests/run.sh drbd-witness; }
 
 # The manual's repairs of a failed disk and of a split brain, and its container on DRBD.
 system_guest-drbd-procedures() { tests/system/Guests/run.sh drbd-procedures; }
 
-# DRBD after a live change of its protocol, with options that differ, and with unrelated data.
+# DRBD after a live change of its protocol, with options that differ, with unrelated data, and after a restart.
 system_guest-drbd-settings() { tests/system/Guests/run.sh drbd-settings; }
 
-# Cluster file systems on the kernel's lock manager.
+# GFS2 on dlm_controld and lvmlockd, with a writer on each guest.
 system_guest-gfs2() { tests/system/Guests/run.sh gfs2; }
+
+# GFS2 under Pacemaker on membership-corosync, with a writer on each guest.
 system_guest-gfs2-pacemaker() { tests/system/Guests/run.sh gfs2-pacemaker; }
+
+# OCFS2 on dlm_controld, with a writer on each guest.
 system_guest-ocfs2() { tests/system/Guests/run.sh ocfs2; }
 
-# Builds the Debian package, and installs, upgrades and removes it on three Debian systems without .NET.
+# Builds the Debian package, and installs, upgrades and removes it on three Debian systems without .NET. Moves a running Pacemaker cluster
+# to membership-corosync and back.
 system_package() { run_system_part package '^tests/integration/Packages.Tests/'; }
 
 # The tutorial pages in sequence, and a year of changes and reboots, typed from the manual on hosts with the real package.
 system_year() { run_system_part year '^tests/integration/Packages.Tests/'; }
 
-# One operator's script under systemd, on corosync and on the bridge.
+# One operator's script under systemd, on corosync and on the bridge. Pacemaker must do the same on both.
 system_stand-in() { run_system_part stand-in '^tests/integration/Packages.Tests/'; }
 
-# The package, the agents, the shims and Pacemaker in the versions of Debian 13.
+# On Debian 13: the package, OCF agents with roles, the shims, and the change of Pacemaker to the bridge and back.
 system_debian-13() { run_system_part debian-13 '^tests/integration/Packages.Tests/'; }
 
 # The development daemon, client credentials, and the manual's lock examples with installed packages, also on .NET 8.
 system_install() { run_system_part install '^tests/integration/(Samples|Packages).Tests/'; }
 
-# The rpm packages have the files of the Debian packages, and their scriptlets act alike.
+# The rpm packages have the files of the Debian packages, and their scriptlets act alike on installation, upgrade and removal.
 system_rpm() { packaging/debian/build.sh && tests/system/Packages/rpm.sh .build/debian; }
 
-# One command builds each package of the release once, the checksums cover them all, and apt upgrades 0.1.0 from its repository.
-# Counts as one test.
+# packaging/release.sh builds each package once with its checksum, and a cluster of 0.1.0 upgrades from the apt repository without a
+# failed request.
 system_release() { one_test check_release; }
 
 check_release() (
@@ -333,7 +351,7 @@ system_native() {
         tests/system/EndToEnd/*.csproj tests/integration/Grpc.Tests/*.csproj
 }
 
-# 32 native daemons form a ring, and each kill or freeze removes exactly that node. Counts as one test.
+# 32 native daemons form a ring. Each kill or freeze removes exactly that node, and restarts no resource of another.
 system_scale() {
     packaging/debian/build.sh --programs || return 1
     bench/scale/run.sh membership 32
@@ -344,7 +362,8 @@ system_scale() {
     esac
 }
 
-# Histories in which an exclusive resource could get a second owner. Each script counts as one test.
+# Failure sequences in which an exclusive resource could get a second owner, such as a database on two nodes with a witness that are never
+# up together.
 system_owners() {
     local script scripts=(tests/system/SplitBrain/*.sh) failures=0
     if ((EUID != 0)); then
@@ -361,7 +380,9 @@ system_owners() {
     ((failures == 0))
 }
 
-# The rolling upgrades from 0.2.0 and 0.1.0, the upgrade of stopped nodes from older ones, and the refusal of older daemons.
+# Rolling upgrades from 0.2.0 and 0.1.0, managed and unmanaged, also under systemd and with three releases in one cluster; stopped
+# clusters of older builds; and the refusal of older daemons. Builds those releases from the git history, unless a variable such as
+# MEMBERSHIP_BUILD_4b542a6b names an existing build.
 system_upgrade() {
     local code=0 logs=(.build/upgrade.log)
     tests/system/Upgrade/run.sh | tee "${logs[-1]}" || code=1

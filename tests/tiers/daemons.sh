@@ -25,13 +25,16 @@ run_daemon_projects() {
     run_projects 'Depth=daemons&Depth!=system' "${projects[@]}"
 }
 
-# Every project that the next two stages do not run.
+# The daemon, mbr, the SDK, the samples and the packages: every project that the next two stages do not run.
 daemons_integration() { run_daemon_projects . '/(Keeper\.Tests|EndToEnd)/'; }
 
+# The keeper with real processes, addresses and mounts. The mount tests need loop devices and e2fsprogs; those of XFS and btrfs are
+# skipped without xfsprogs and btrfs-progs.
 daemons_keeper() {
     MEMBERSHIP_KEEPER_ASSEMBLY=$PWD/.build/current/membership-keeper/membership-keeper.dll run_daemon_projects '/Keeper\.Tests/'
 }
 
+# Real daemons in network namespaces, with partitions, packet loss, pauses and crashes.
 daemons_end-to-end() { run_daemon_projects /EndToEnd/; }
 
 # clients/python, with Debian's Python and gRPC.

@@ -16,7 +16,8 @@ simulate() {
         --base "$MEMBERSHIP_TEST_SEED" --jobs "$(nproc)"
 }
 
-# All workloads in one process under coverlet, for a processor time in seconds. Then lists the methods that no run has reached.
+# Simulated clusters with all workloads, in one process under coverlet, for MEMBERSHIP_SIMULATOR_CPU processor seconds. Then lists the
+# methods that no run has reached.
 deep_simulator() {
     local copy=.build/simulator collector status=0
     collector=$(dotnet msbuild tests/tools/Simulation -getProperty:PkgCoverlet_Collector)/build/net10.0
@@ -33,7 +34,7 @@ deep_simulator() {
 # print_unreached STATUS FILE: fails if the campaign has ended with that status, or has reached too little.
 print_unreached() { dotnet tests/tools/Simulation/bin/Release/net10.0/Membership.Simulation.dll --unreached "$2" && return "$1"; }
 
-# Six virtual hours with faults that nobody repairs.
+# Twenty simulated runs of six virtual hours, with faults that nobody repairs.
 deep_soak() { one_test simulate --soak 6h --seeds 20; }
 
 # Every suite of the project's explorer.
@@ -55,7 +56,7 @@ deep_unit-seeds() {
     run_projects 'Depth!=daemons&Depth!=system' "${projects[@]}"
 }
 
-# A count, because a time limit leaves the slowest targets void on a busy machine.
+# Ten million inputs for the parsers. The limit is a count, because a time limit leaves the slowest targets void on a busy machine.
 deep_fuzz() { fuzz --executions 10000000; }
 
 # The full search of the resource model.
@@ -64,5 +65,8 @@ deep_activity() { one_test dotnet tests/tools/ActivitySearch/bin/Release/net10.0
 # The ring's membership protocol in Promela. Counts one test for each property and each inserted fault.
 deep_model() { docs/internals/protocol/model/check.sh .build/model deep; }
 
+# The search of the resource model must detect a bug in each of the model's safety rules.
 deep_activity-mutants() { tests/tools/ActivitySearch/mutants/run.sh; }
+
+# Each mutant in tests/coyote/mutants must be detected by the test that it names. Each part takes a share of the mutants.
 deep_mutants() { tests/coyote/mutants/run.sh --shard "$1/$mutant_shards" --base "$MEMBERSHIP_TEST_SEED"; }

@@ -57,11 +57,13 @@ gate_explore() { explore --iterations 8 --exhaust 0; }
 
 # Checks that each mutant still applies. The deep tier checks that it is detected.
 gate_mutants() { one_test check_mutants; }
+
 check_mutants() {
     tests/tools/ActivitySearch/mutants/run.sh --check && tests/coyote/mutants/run.sh --check &&
         patch --dry-run -s -p1 <tests/system/EndToEnd/Generative/kill-at-lease-end.patch
 }
 
+# The scripts of tests/tiers themselves.
 gate_scripts() { tests/tiers/test-tiers.sh; }
 
 # Only on request: the tests already run the corpus and the property tests of every parser, and the deep tier a longer campaign.

@@ -52,10 +52,23 @@ part_without_a_summary_has_failed() { echo 'no totals' >first && ! run first && 
 
 part_that_skips_everything_has_failed() { echo '0 passed, 0 failed, 4 skipped' >first && ! run first && [[ -z $(recorded) ]]; }
 
+help_prints_the_comment_above_each_part_and_fails_without_one() (
+    source "$here/help.sh"
+    printf '%s\n' '# Not this.' '' '# One' '# two.' 'sample_a-1() {' '}' '# Shared.' 'sample_share() { :; }' 'sample_bare() { :; }' >parts
+    describe_parts sample parts a-1 share-1 share-2 >output && [[ $(tr -s ' \n' ' ' <output) == ' a-1 One two. share-1 to 2 Shared. ' ]] &&
+        ! describe_parts sample parts bare >output 2>&1
+)
+
+every_real_part_has_a_description() {
+    local tier
+    for tier in gate daemons system deep; do "$here/../../test.sh" "$tier" --help 2>output >/dev/null || return; done
+}
+
 passed=0 failed=0
 for test in next_runs_each_part_that_never_passed next_runs_the_oldest_part_and_replaces_only_its_line uncommitted_changes_are_marked \
     failed_part_is_not_recorded_and_the_others_still_run part_that_exits_with_an_error_has_failed part_without_a_summary_has_failed \
-    part_that_skips_everything_has_failed; do
+    part_that_skips_everything_has_failed help_prints_the_comment_above_each_part_and_fails_without_one \
+    every_real_part_has_a_description; do
     mkdir -p "$scratch/$test/tests" && cd "$scratch/$test" || exit 73
     echo '# header' >tests/last-passed.txt
     printf '%s\n' .build output >.gitignore
