@@ -12,7 +12,7 @@ system_parts=(owners python-faults client-faults cluster quorum configuration fe
     corosync browser agents containers databases postgresql-manual postgresql-pool balancer balancer-layouts balancer-firewalls
     install upgrade package native network-recipes guests guest-storage guest-nfs guest-drbd guest-drbd-witness
     guest-drbd-procedures guest-drbd-settings guest-gfs2 guest-ocfs2 guest-serial-ipvs rpm distributed-lock host-names scale stand-in
-    debian-13 guest-gfs2-pacemaker year lab shared-state ties host-addresses patch-day ansible alerts generative
+    debian-13 guest-gfs2-pacemaker year lab shared-state state ties host-addresses patch-day ansible alerts generative
     generative-mutant release)
 
 # A part selects the tests whose full name contains one of these strings.
@@ -27,7 +27,8 @@ declare -A system_filters=(
     [pacemaker]='EndToEnd.PacemakerMigrationTests Daemon.Tests.Pacemaker.'
     [corosync]='EndToEnd.Corosync.'
     [generative]='EndToEnd.Generative.'
-    [shared-state]='EndToEnd.SharedState.'
+    [shared-state]='EndToEnd.SharedState.CursorTests'
+    [state]='EndToEnd.SharedState.CounterTests EndToEnd.SharedState.LargeStateTests'
     [ties]='EndToEnd.Ties. EndToEnd.WitnessCommandTests'
     [lab]='EndToEnd.LabTests'
     [host-addresses]='EndToEnd.HostAddresses.'
@@ -140,8 +141,32 @@ system_corosync() {
     run_system_part corosync '^tests/system/EndToEnd/'
 }
 
-# A leader's cursor, and three ASP.NET processes that count in a replicated dictionary under faults for MEMBERSHIP_FAULT_MINUTES.
+# A leader's cursor through the loss of each node.
 system_shared-state() { run_system_part shared-state '^tests/system/EndToEnd/'; }
+
+# Replicated state in ASP.NET processes, under the faults that MEMBERSHIP_TEST_SEED draws for MEMBERSHIP_FAULT_MINUTES, and the
+# snapshots of a large state.
+system_state() {
+    local test logs=()
+    tests/system/Upgrade/earlier-sdk.sh e68b6136 || return 1
+    echo "seed ${MEMBERSHIP_TEST_SEED:-1}; the steps appear in .build/state/*/steps"
+    rm -rf .build/state
+    run_state_test CounterTests
+    run_state_test LargeStateTests
+    for test in .build/state/*; do
+        logs+=("$test/log")
+        cat "$test/steps" "$test/log"
+    done
+    add_up "${logs[@]}" | tee .build/state/summary
+    grep -q ' 0 failed' .build/state/summary
+}
+
+# run_state_test NAME: has a folder of its own for the results, so that several can run at once.
+run_state_test() {
+    local results=$PWD/.build/state/$1
+    mkdir -p "$results" && touch "$results/steps"
+    MEMBERSHIP_PROGRESS=$results/steps run_system_tests "FullyQualifiedName~SharedState.$1" '^tests/system/EndToEnd/' >"$results/log"
+}
 
 # Host names in links, through DNS outages, wrong answers and changed addresses.
 system_host-names() { run_system_part host-names '^tests/system/EndToEnd/'; }

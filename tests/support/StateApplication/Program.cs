@@ -1,18 +1,22 @@
-// The ASP.NET application of the shared state tests. With "--counter true", it is a replica of a dictionary.
+// The ASP.NET application of the shared state tests. With "--state counters" or "--state blocks", it is a replica of that state.
+// It is also built on the SDK of 0.2.0, so it uses nothing newer.
+using System.Security.Cryptography;
 using System.Text;
 using Membership.Client;
+using Membership.StateApplication;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Mvc;
-using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 
 var builder = WebApplication.CreateSlimBuilder(args);
 builder.Logging.AddFilter("Microsoft.AspNetCore", LogLevel.Critical).AddFilter("Microsoft.Extensions.Diagnostics", LogLevel.Critical);
+builder.Logging.AddSimpleConsole(static console => (console.SingleLine, console.TimestampFormat) = (true, "HH:mm:ss.fff "));
 builder.Services.AddMembership();
-if (builder.Configuration.GetValue<bool>("counter"))
-    builder.Services.AddReplicatedDictionary<Counter[]>("counters", new ReplicaOptions { MinimumReplicas = 2 });
+var options = new ReplicaOptions { MinimumReplicas = 2 };
+if (builder.Configuration["state"] == "counters") builder.Services.AddReplicatedDictionary<Counter[]>("counters", options);
+if (builder.Configuration["state"] == "blocks") builder.Services.AddReplicatedState<Blocks, int>("blocks", options);
 var app = builder.Build();
 IHeldCheckpoint? cursor = null;
 
@@ -22,7 +26,7 @@ app.MapHealthChecks("/ready");
 app.MapPost("/count/{writer}/{request}", async (
     int writer, long request, [FromServices] ReplicatedDictionary<Counter[]> state, CancellationToken aborted) =>
 {
-    if (!state.ContainsKey("all")) await state.TryAddAsync("all", new Counter[3], aborted);
+    if (!state.ContainsKey("all")) await state.TryAddAsync("all", new Counter[4], aborted);
     while (true)
     {
         var before = state["all"];
@@ -33,6 +37,29 @@ app.MapPost("/count/{writer}/{request}", async (
             return Results.Text($"{after[writer].Count} {after.Sum(static counter => counter.Count)}");
     }
 });
+
+app.MapPost("/add/{key}", (long key, [FromServices] ReplicatedDictionary<Counter[]> state) =>
+    state.TryAddAsync($"{key}", [new Counter(key, 0)]));
+
+app.MapPost("/entries", async ([FromServices] ReplicatedDictionary<Counter[]> state) =>
+{
+    await state.SynchronizeAsync();
+    return string.Join('\n', state.Select(static pair => $"{pair.Key}={string.Join(',', pair.Value.Select(static each => each.Count))}"));
+});
+
+app.MapPost("/append/{count}", async (int count, [FromServices] Replica<Blocks, int> state) =>
+{
+    foreach (var batch in Enumerable.Range(0, count).Chunk(32))
+        await Task.WhenAll(batch.Select(_ => state.WriteAsync(RandomNumberGenerator.GetBytes(Blocks.BlockBytes))));
+});
+
+app.MapPost("/digest", async ([FromServices] Replica<Blocks, int> state) =>
+{
+    await state.SynchronizeAsync();
+    return Blocks.Digest(state.Read(static blocks => blocks.Capture()));
+});
+
+app.MapPost("/saves", static () => Blocks.Saves);
 
 app.MapPost("/lead", async (MembershipClient client, CancellationToken aborted) =>
 {

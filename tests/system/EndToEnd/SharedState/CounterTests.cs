@@ -1,88 +1,75 @@
 using System.Collections.Concurrent;
-using System.Diagnostics;
 using System.Globalization;
-using Membership.Namespaces;
-using Membership.Tests;
 using Xunit;
 using Xunit.Abstractions;
 
 namespace Membership.EndToEnd.SharedState;
 
-/// <summary>Three ASP.NET processes, one of them remote, count in a replicated dictionary for MEMBERSHIP_FAULT_MINUTES.</summary>
+/// <summary>Four ASP.NET processes, one of them remote, share a dictionary under faults and deployments from the SDK of 0.2.0.</summary>
+/// <remarks>All increment one counter, which shows the order of writes, and add keys that nothing overwrites, which show any gap.</remarks>
 [Trait("Depth", "system")]
-public sealed class CounterTests(ITestOutputHelper output)
+public sealed class CounterTests(ITestOutputHelper output) : ApplicationTest(output)
 {
-    private static readonly TimeSpan RequestInterval = TimeSpan.FromMilliseconds(10);
+    private const int Writers = 4;
+    private static readonly TimeSpan RequestInterval = TimeSpan.FromMilliseconds(50);
 
     private readonly ConcurrentDictionary<long, int> _acknowledgedTotals = [];
-    private readonly long[] _counts = new long[3];
+    private readonly ConcurrentQueue<string> _acknowledgedKeys = [];
+    private readonly (long Sent, long Answered, long Count)[] _increments = new (long, long, long)[Writers];
+    private long _keys;
 
     [RootFact(Timeout = 1_200_000)]
-    public async Task No_acknowledged_increment_is_lost_or_doubled()
+    public async Task No_acknowledged_write_is_lost_or_doubled_and_no_operator_is_needed()
     {
-        var duration = TimeSpan.FromMinutes(TestVariables.ReadNumber("MEMBERSHIP_FAULT_MINUTES") ?? 2);
-        var seed = TestSeedSource.Next();
-        await using var cluster = NamespaceCluster.CreateWithoutStarting(new NamespaceClusterOptions
-        {
-            ExternalHostCount = 1,
-            ExtraConfiguration = "api: { tcp: \"10.98.0.0/24:7801\", roles: { app: [\"cert:app\"] } }\n",
-        });
-        foreach (var action in new[] { "init", "issue app", "issue node --node --san 10.98.0.1 --san 10.98.0.2 --san 10.98.0.3" })
-            ExternalCommand.Run(ExecutablesUnderTest.CliPath, ["ca", .. action.Split(' '), "--dir", $"{cluster.Folder}/tls"]);
-        foreach (var node in cluster.Nodes) node.Start();
-        using var first = new StateApplicationProcess(cluster, 1, isCounter: true);
-        using var second = new StateApplicationProcess(cluster, 2, isCounter: true);
-        using var remote = new StateApplicationProcess(cluster, VirtualNetwork.FirstExternalHost, isCounter: true);
-        StateApplicationProcess[] applications = [first, second, remote];
-        using var stop = new CancellationTokenSource();
-        Task[] writers = [.. applications.Select((application, writer) => CountAsync(application, writer, stop.Token))];
-        var faults = new CounterFaults(cluster, applications, new Random(seed));
+        var earlier = ApplicationProcess.FindProgram("StateApplication", ".build/earlier-sdk/e68b6136");
+        var current = ApplicationProcess.FindProgram("StateApplication");
+        Assert.True(File.Exists(earlier), $"{earlier} does not exist. ./test.sh system state builds it.");
+        await StartClusterAsync();
+        await StartApplicationsAsync([1, 2, 3, RemoteHost], earlier, "--state", "counters");
+        var faults = new ApplicationFaults(Cluster, Applications, Report) { Releases = (earlier, current) };
+        Func<Task<bool>>[] clients =
+            [.. Enumerable.Range(0, Writers).SelectMany(writer => new[] { () => IncrementAsync(writer), () => AddAsync(writer) })];
 
-        try
+        foreach (var fault in faults.Draw().Prepend(() => faults.DeployAsync(Writers, current)))
         {
-            await WaitForProgressAsync();
-            for (var elapsed = Stopwatch.StartNew(); elapsed.Elapsed < duration || !faults.HasRunEachKind;)
-            {
-                await faults.RunNextAsync(output.WriteLine);
-                output.WriteLine($"  all count again after {(await WaitForProgressAsync()).TotalSeconds:0.0} s");
-            }
-        }
-        catch
-        {
-            foreach (var application in applications) output.WriteLine(application.Log);
-            throw;
-        }
-        finally
-        {
-            await stop.CancelAsync();
+            var recovery = await ClientLoops.RunDuringAsync(fault, RequestInterval, clients);
+            await WaitUntilAllAreReadyAsync();
+            await CompareCopiesAsync();
+            Report($"  all write again after {recovery.TotalSeconds:0.0} s");
         }
 
-        await Task.WhenAll(writers);
-        output.WriteLine($"seed {seed}: {_acknowledgedTotals.Count} acknowledged increments of {_acknowledgedTotals.Keys.Max()}");
-
-        Task<TimeSpan> WaitForProgressAsync()
-        {
-            long[] before = [.. _counts];
-            return Eventually.HoldsAsync("every process counts", async () =>
-            {
-                await Task.WhenAll(writers.Where(static writer => writer.IsCompleted));
-                return _counts.Zip(before).All(static count => count.First >= count.Second + 10);
-            });
-        }
+        Report($"{_acknowledgedTotals.Count} increments and {_acknowledgedKeys.Count} keys were acknowledged, and all copies have them");
     }
 
     /// <summary>Each answer must exceed the previous one by one, plus at most the number of failed requests between them.</summary>
-    private async Task CountAsync(StateApplicationProcess application, int writer, CancellationToken stop)
+    private async Task<bool> IncrementAsync(int writer)
     {
-        using var pace = new PeriodicTimer(RequestInterval);
-        for (long request = 1, answered = 0; !stop.IsCancellationRequested; request++)
+        var request = ++_increments[writer].Sent;
+        if (await Applications[writer].TryPostAsync($"count/{writer}/{request}") is not { } answer) return false;
+        var numbers = Array.ConvertAll(answer.Split(' '), static number => long.Parse(number, CultureInfo.InvariantCulture));
+        Assert.InRange(numbers[0] - _increments[writer].Count, 1, request - _increments[writer].Answered);
+        Assert.True(_acknowledgedTotals.TryAdd(numbers[1], writer), $"the total {numbers[1]} was acknowledged twice");
+        _increments[writer] = (request, request, numbers[0]);
+        return true;
+    }
+
+    private async Task<bool> AddAsync(int writer)
+    {
+        var key = Interlocked.Increment(ref _keys);
+        if (await Applications[writer].TryPostAsync($"add/{key}") is not { } isAdded) return false;
+        Assert.True(isAdded == "true", $"the key {key} existed before it was added");
+        _acknowledgedKeys.Enqueue($"{key}={key}");
+        return true;
+    }
+
+    private async Task CompareCopiesAsync()
+    {
+        var listings = await Task.WhenAll(Applications.Select(static application => application.PostAsync("entries")));
+        var copies = Array.ConvertAll(listings, static listing => listing.Split('\n').ToHashSet());
+        foreach (var copy in copies)
         {
-            await pace.WaitForNextTickAsync(CancellationToken.None);
-            if (await application.TryPostAsync($"count/{writer}/{request}") is not { } answer) continue;
-            var numbers = Array.ConvertAll(answer.Split(' '), static number => long.Parse(number, CultureInfo.InvariantCulture));
-            Assert.InRange(numbers[0] - _counts[writer], 1, request - answered);
-            Assert.True(_acknowledgedTotals.TryAdd(numbers[1], writer), $"the total {numbers[1]} was acknowledged twice");
-            (_counts[writer], answered) = (numbers[0], request);
+            Assert.Empty(_acknowledgedKeys.Where(entry => !copy.Contains(entry)).Take(20));
+            Assert.Empty(copy.Except(copies[0]).Concat(copies[0].Except(copy)).Take(20));
         }
     }
 }

@@ -27,16 +27,16 @@ public sealed class CursorTests
 
     private static async Task RunFaultsAsync(NamespaceCluster cluster, WitnessFixture? witness)
     {
-        var position = "";
+        var (position, program) = ("", ApplicationProcess.FindProgram("StateApplication"));
         await RepairAsync(cluster);
         foreach (var lost in cluster.Nodes)
         {
-            using var leader = new StateApplicationProcess(cluster, lost.Id);
-            using var successor = new StateApplicationProcess(cluster, (lost.Id % cluster.Nodes.Count) + 1);
+            using var leader = new ApplicationProcess(cluster, lost.Id, program);
+            using var successor = new ApplicationProcess(cluster, (lost.Id % cluster.Nodes.Count) + 1, program);
             await LeadAndAdvanceAsync(leader);
             cluster.Network.SetAllLinksPlugged(lost.Id, plugged: false);
             lost.Daemon.Stop();
-            leader.Process.Stop();
+            await leader.KillAsync();
             await LeadAndAdvanceAsync(successor);
             await RepairAsync(cluster);
         }
@@ -46,20 +46,20 @@ public sealed class CursorTests
         witness?.Process.Stop();
         witness?.Start();
         await RepairAsync(cluster);
-        using var frozen = new StateApplicationProcess(cluster, 1);
-        using var next = new StateApplicationProcess(cluster, 2);
+        using var frozen = new ApplicationProcess(cluster, 1, program);
+        using var next = new ApplicationProcess(cluster, 2, program);
         await LeadAndAdvanceAsync(frozen);
 
-        frozen.Process.Pause();
+        frozen.Pause();
         await next.WaitUntilReadyAsync();
         Assert.Equal(position, await next.TryPostAsync("lead"));
-        frozen.Process.Resume();
+        frozen.Resume();
 
         Assert.Equal("Fenced", await frozen.TryPostAsync("cursor/stale"));
         await using var client = MembershipClient.Create($"unix://{cluster.Node(1).SocketPath}");
         Assert.Equal(position.Select(static letter => (byte)letter), (await client.Checkpoints.GetAsync("cursor"))?.Value.ToArray());
 
-        async Task LeadAndAdvanceAsync(StateApplicationProcess application)
+        async Task LeadAndAdvanceAsync(ApplicationProcess application)
         {
             await application.WaitUntilReadyAsync();
             Assert.Equal(position, await application.TryPostAsync("lead"));
