@@ -2,7 +2,7 @@
 # Makes the Debian package: native programs that need no .NET, their units, manual pages and completions, and the manual. Beside it the package membership-corosync, one with the symbols, and a tarball for other systems.
 #   packaging/debian/build.sh [FOLDER]        into .build/debian, or that folder
 #   packaging/debian/build.sh --programs      only the native programs, into .build/native
-# Needs the .NET SDK, gcc, dpkg-deb and, for the manual, hugo and python3, and some five minutes on two cores. If rpmbuild is installed, each package is also built as an rpm.
+# Needs the .NET SDK, gcc, dpkg-deb and, for the manual, hugo, python3 and npm, and some five minutes on two cores. If rpmbuild is installed, each package is also built as an rpm.
 set -euo pipefail
 
 root=$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/../..

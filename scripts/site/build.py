@@ -13,13 +13,19 @@ import tempfile
 from pathlib import Path
 
 from html_page import HtmlPage, find_broken_references
-from manual import INDEX, Manual, is_image, is_page
+from libraries import InstallError, bundle_libraries
+from manual import PART_INDEXES, Manual, is_image, is_page, part_of
 from moved_pages import copy_moved_pages
 
 
 def main(root: Path, out: Path) -> int:
     manual = Manual(root)
     site = out / "html"
+    try:
+        write(site / "search-libraries.js", bundle_libraries(root / ".build/site-libraries").encode())
+    except InstallError as error:
+        print(error, file=sys.stderr)
+        return os.EX_UNAVAILABLE
     write_markdown(manual, out / "markdown")
     if not render_site(manual, site):
         return os.EX_SOFTWARE
@@ -46,11 +52,12 @@ def render_site(manual: Manual, site: Path) -> bool:
     with tempfile.TemporaryDirectory(prefix="membership-site-") as scratch:
         project = Path(scratch, "project")
         shutil.copytree(Path(__file__).parent / "hugo", project)
-        write(project / "data/navigation.json", json.dumps(manual.navigation()).encode())
+        navigation = {part: manual.navigation(index) for part, index in PART_INDEXES.items()}
+        write(project / "data/navigation.json", json.dumps(navigation).encode())
         # The pages are numbered, because Hugo gives a meaning to folders and to names such as index.md.
         for number, (path, markdown) in enumerate(manual.site_pages()):
             url = manual.url(path)
-            front_matter = {"title": manual.title(path), "url": f"/{url}", "self": url, "root": "../" * url.count("/")}
+            front_matter = {"title": manual.title(path), "url": f"/{url}", "self": url, "root": "../" * url.count("/"), "part": part_of(path)}
             write(project / f"content/page-{number}.md", f"{json.dumps(front_matter)}\n\n{markdown}".encode())
         for image in filter(is_image, manual.files):
             write(project / "static" / image, (manual.root / image).read_bytes())
@@ -67,10 +74,12 @@ def write_search_index(manual: Manual, pages: dict[str, HtmlPage], file: Path) -
         {
             "url": manual.url(path),
             "title": manual.title(path),
-            "sections": [{"anchor": section.anchor, "heading": section.heading, "text": " ".join("".join(section.text).split())}
+            "isInternal": part_of(path) == "internals",
+            "sections": [{"anchor": section.anchor, "heading": section.heading.strip(), "parent": section.parent,
+                          "passages": [" ".join(passage.split()) for passage in section.passages if passage.strip()]}
                          for section in pages[manual.url(path)].sections],
         }
-        for path in sorted(manual.files) if is_page(path) and path != INDEX
+        for path in sorted(manual.files) if is_page(path) and path not in PART_INDEXES.values()
     ]
     write(file, f"window.searchIndex = {json.dumps(index, indent=0)};\n".encode())
 

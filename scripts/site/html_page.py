@@ -8,6 +8,7 @@ from pathlib import Path
 from urllib.parse import unquote, urlsplit
 
 _HEADINGS = ("h1", "h2", "h3", "h4", "h5", "h6")
+_PASSAGES = ("p", "li", "tr", "pre")
 
 
 @dataclass
@@ -15,8 +16,9 @@ class Section:
     """A heading and the text up to the next heading. A table cell with an anchor counts as a heading."""
 
     anchor: str
+    parent: str  # the second-level heading above a lower one
     heading: str = ""
-    text: list[str] = field(default_factory=list)
+    passages: list[str] = field(default_factory=lambda: [""])  # paragraphs, list items, table rows and code blocks
 
 
 class HtmlPage(HTMLParser):
@@ -31,6 +33,7 @@ class HtmlPage(HTMLParser):
         self._in_main = False
         self._in_heading = False
         self._in_cell = False
+        self._chapter: Section | None = None
         self.feed(file.read_text(encoding="utf-8"))
 
     def handle_starttag(self, tag: str, attrs: list[tuple[str, str | None]]) -> None:
@@ -45,7 +48,12 @@ class HtmlPage(HTMLParser):
             self._in_cell = True
         elif self._in_main and (tag in _HEADINGS or (self._in_cell and "id" in attributes)):
             self._in_heading = True
-            self.sections.append(Section(attributes.get("id", "")))
+            is_chapter = tag in ("h1", "h2")
+            self.sections.append(Section(attributes.get("id", ""), self._chapter.heading if self._chapter and not is_chapter else ""))
+            if tag == "h2":
+                self._chapter = self.sections[-1]
+        elif tag in _PASSAGES and self._in_main and self.sections:
+            self.sections[-1].passages.append("")
 
     def handle_endtag(self, tag: str) -> None:
         if tag == "main":
@@ -57,7 +65,7 @@ class HtmlPage(HTMLParser):
         if self._in_heading:
             self.sections[-1].heading += data
         elif self._in_main and self.sections:
-            self.sections[-1].text.append(data)
+            self.sections[-1].passages[-1] += data
 
 
 def find_broken_references(site: Path, pages: dict[str, HtmlPage]) -> Iterator[tuple[str, str]]:

@@ -10,8 +10,10 @@ from pathlib import Path
 from urllib.parse import quote, unquote, urlsplit
 
 INDEX = "docs/README.md"
+# The two parts of the site, each with its own navigation and search.
+PART_INDEXES = {"manual": INDEX, "internals": "docs/internals/README.md"}
 
-_FIRST_PAGES = (INDEX, "README.md", "CHANGELOG.md", "SECURITY.md", "CONTRIBUTING.md")
+_FIRST_PAGES = (*PART_INDEXES.values(), "README.md", "CHANGELOG.md", "SECURITY.md", "CONTRIBUTING.md")
 # Of these folders, the manual includes only the Markdown pages that it links to. Other links into them become plain text.
 _SOURCE_FOLDERS = ("src", "tests", "bench", "scripts", ".ci")
 _BUILD_FILES = ("bin", "obj", "__pycache__", "node_modules", "packages.lock.json")
@@ -64,10 +66,10 @@ class Manual:
             if f"{folder}/README.md" not in self.files:
                 yield folder, f"# `{folder}`\n\n{self._listing(folder)}"
 
-    def navigation(self) -> list[dict[str, object]]:
-        """Returns the sections of the index with their links. Of a table, only the first column counts. A subheading has no URL."""
+    def navigation(self, index: str) -> list[dict[str, object]]:
+        """Returns the sections of an index with their links. Of a table, only the first column counts. A subheading has no URL."""
         sections: list[dict[str, object]] = []
-        for section in re.split(r"^## ", self._read(INDEX), flags=re.MULTILINE)[1:]:
+        for section in re.split(r"^## ", self._read(index), flags=re.MULTILINE)[1:]:
             title, _, body = section.partition("\n")
             pages = []
             for group in re.split(r"^(?=### )", body, flags=re.MULTILINE):
@@ -75,7 +77,7 @@ class Manual:
                     pages.append({"title": heading[1], "url": ""})
                 entries = re.sub(r"^\|([^|\n]*)\|.*", r"\1", group, flags=re.MULTILINE)
                 pages += [{"title": _capitalize(text).replace("`", ""), "url": self.url(path)}
-                          for text, path in self._links(INDEX, entries) if self._contains(path)]
+                          for text, path in self._links(index, entries) if self._contains(path)]
             sections.append({"title": title, "pages": pages})
         return sections
 
@@ -95,7 +97,7 @@ class Manual:
     def _site_page(self, page: str) -> str:
         text = self._rewrite_links(page, lambda path: relative_url(self.url(path), self.url(page)))
         folder, name = posixpath.split(page)
-        if name == "README.md" and folder in self.folders and page != INDEX:
+        if name == "README.md" and folder in self.folders and page not in PART_INDEXES.values():
             text += f"\n## Files\n\n{self._listing(folder)}"
         return text
 
@@ -144,6 +146,11 @@ class Manual:
 
     def _read(self, path: str) -> str:
         return (self.root / path).read_text(encoding="utf-8", errors="replace")
+
+
+def part_of(path: str) -> str:
+    is_internal = f"{path}/".startswith("docs/internals/") or path.split("/")[0] in (*_SOURCE_FOLDERS, "CONTRIBUTING.md")
+    return "internals" if is_internal else "manual"
 
 
 def is_page(path: str) -> bool:

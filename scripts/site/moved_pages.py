@@ -1,11 +1,10 @@
-"""Serves moved pages at their earlier addresses, which are in bookmarks and runbooks.
+"""Serves moved and removed pages at their earlier addresses, which are in bookmarks and runbooks.
 
 Each address gets a full copy with a canonical link. On file://, a redirect would need a script to keep the anchor.
 """
 
 import posixpath
 import re
-from collections.abc import Iterator
 from pathlib import Path
 
 from manual import Manual, file_url, is_image, relative_url
@@ -16,7 +15,9 @@ LIST = "scripts/site/moved-pages.txt"
 def copy_moved_pages(manual: Manual, site: Path) -> list[str]:
     """Writes the copies into a finished site. Returns an error for each line of the list that cannot be served."""
     errors = []
-    for old, new in _read_moves(manual.root / LIST):
+    moves = _read_moves(manual.root / LIST)
+    for old in moves:
+        new = _follow(moves, old)
         address = f"{old}/index.html" if new in manual.folders else file_url(old)
         source, copy = site / manual.url(new), site / address
         if not source.exists():
@@ -30,8 +31,16 @@ def copy_moved_pages(manual: Manual, site: Path) -> list[str]:
     return errors
 
 
-def _read_moves(file: Path) -> Iterator[list[str]]:
-    return (line.split() for line in file.read_text(encoding="utf-8").splitlines() if line and not line.startswith("#"))
+def _read_moves(file: Path) -> dict[str, str]:
+    lines = (line.split() for line in file.read_text(encoding="utf-8").splitlines() if line and not line.startswith("#"))
+    return {old: new for old, new in lines}
+
+
+def _follow(moves: dict[str, str], path: str) -> str:
+    """Returns the last path of a page that may have moved several times. The number of steps is bounded, in case of a cycle."""
+    for _ in moves:
+        path = moves.get(path, path)
+    return path
 
 
 def _relocate(html: str, url: str, address: str) -> str:

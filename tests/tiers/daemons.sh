@@ -49,8 +49,8 @@ daemons_python() {
 
 # Builds the documentation site, which fails on a broken link. It is in this tier because it needs an installed package.
 daemons_site() {
-    if ! command -v hugo >/dev/null || ! command -v python3 >/dev/null; then
-        echo "skipped: these tests need the Debian packages hugo and python3"
+    if ! command -v hugo >/dev/null || ! command -v python3 >/dev/null || ! command -v npm >/dev/null; then
+        echo "skipped: these tests need the Debian packages hugo, python3 and npm"
         echo "0 passed, 0 failed, 1 skipped"
         return 0
     fi

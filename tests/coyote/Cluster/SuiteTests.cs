@@ -153,22 +153,27 @@ public class SuiteTests
     }
 
     [Fact]
-    public void Every_suite_named_in_the_guarantees_page_exists()
+    public void Every_suite_named_by_an_invariant_exists()
     {
         var known = new ClusterSuites().All.Concat(new Ideal.IdealLinkSuites().All).Select(suite => suite.Name).ToHashSet();
         // These suites are in a separate project.
         var hosts = string.Concat(
             Directory.GetFiles(Path.Combine(GetRepositoryRoot(), "tests", "coyote", "Hosts"), "*.cs", SearchOption.AllDirectories)
                 .Select(File.ReadAllText));
-        var named = File.ReadLines(Path.Combine(GetRepositoryRoot(), "docs/internals/protocol/guarantee-tests.md"))
-            .Where(line => line.StartsWith("| ", StringComparison.Ordinal) && line.Split('|').Length > 4)
-            .SelectMany(line => line.Split('|')[3].Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries))
-            .Where(name => name.StartsWith('`'))
+        var named = File.ReadLines(Path.Combine(GetRepositoryRoot(), "docs/internals/protocol/invariants.md"))
+            .Where(line => line.StartsWith("| ", StringComparison.Ordinal))
+            .SelectMany(line => line.Split('|')[^2].Split(',', StringSplitOptions.TrimEntries))
+            .Where(name => name is ['`', >= 'a' and <= 'z', .., '`'])
             .Select(name => name.Trim('`'))
             .ToList();
 
         Assert.NotEmpty(named);
-        Assert.All(named.Except(known), name => Assert.Contains($"\"{name}\"", hosts, StringComparison.Ordinal));
+        Assert.All(named, name => Assert.True(name is [.. var prefix, '*'] ? HasPrefix(prefix) : HasName(name), name));
+
+        bool HasName(string name) => known.Contains(name) || hosts.Contains($"\"{name}\"", StringComparison.Ordinal);
+
+        bool HasPrefix(string prefix) =>
+            known.Any(name => name.StartsWith(prefix, StringComparison.Ordinal)) || hosts.Contains($"\"{prefix}", StringComparison.Ordinal);
     }
 
     // A source file always has a directory.

@@ -34,7 +34,6 @@ ANSWERS = {
     "broadcast a message": "guide/applications.html#send-a-message-to-a-group",
     "network split": "guide/failures.html#what-happens-in-a-partition",
 }
-needs_node = unittest.skipUnless(shutil.which("node"), "the search needs the Debian package nodejs")
 
 
 class SiteTests(unittest.TestCase):
@@ -44,10 +43,14 @@ class SiteTests(unittest.TestCase):
         self.out = self.root / ".build/site"
         shutil.copytree(REPOSITORY / "scripts/site", self.root / "scripts/site")
         self.script = shutil.copy(REPOSITORY / "scripts/build-site.sh", self.root / "scripts")
-        for page in ("README.md", "CHANGELOG.md", "SECURITY.md", "CONTRIBUTING.md", "docs/guide.md"):
+        for page in ("README.md", "CHANGELOG.md", "SECURITY.md", "CONTRIBUTING.md", "docs/guide.md", "docs/internals/README.md"):
             self.write(page, "# Title\n")
         self.write("docs/README.md", INDEX)
         self.write("scripts/site/moved-pages.txt", "")
+        libraries = REPOSITORY / ".build/site-libraries"  # shared, so that npm runs once
+        libraries.mkdir(parents=True, exist_ok=True)
+        self.out.parent.mkdir()
+        (self.out.parent / libraries.name).symlink_to(libraries)
 
     def test_real_manual_has_no_broken_link_in_either_format(self) -> None:
         result = run(REPOSITORY / "scripts/build-site.sh", self.out)
@@ -111,11 +114,26 @@ class SiteTests(unittest.TestCase):
         self.build_guide("## Fencing\n\n| Key | Value |\n|---|---|\n| `a` | b < c |\n")
 
         pages = json.loads(self.read("html/search-index.js").removeprefix("window.searchIndex = ").removesuffix(";\n"))
-        self.assertIn({"url": "docs/guide.html", "title": "Guide", "sections": [
-            {"anchor": "guide", "heading": "Guide", "text": ""},
-            {"anchor": "fencing", "heading": "Fencing", "text": "Key Value a b < c"}]}, pages)
+        self.assertIn({"url": "docs/guide.html", "title": "Guide", "isInternal": False, "sections": [
+            {"anchor": "guide", "heading": "Guide", "parent": "", "passages": []},
+            {"anchor": "fencing", "heading": "Fencing", "parent": "", "passages": ["Key Value", "a b < c"]}]}, pages)
 
-    @needs_node
+    def test_internals_have_their_own_navigation_and_search(self) -> None:
+        self.write("docs/internals/README.md", "# Internals\n\n## Design\n\n- [Ring](ring.md)\n")
+        self.write("docs/internals/ring.md", "# Ring\n\nThe token.\n")
+
+        manual, internals = self.build_guide("The token."), self.read("html/docs/internals/ring.html")
+
+        self.assertEqual([re.findall("<summary>(.*)</summary><ul>", html) for html in (manual, internals)], [["Start"], ["Design"]])
+        self.assertEqual(['name="internals"' in html for html in (manual, internals)], [False, True])
+        self.assertEqual(self.search("token"), {"token": ["docs/guide.html#guide"]})
+        self.assertEqual(self.search("token", part="internals"), {"token": ["docs/internals/ring.html#ring"]})
+
+    def test_libraries_carry_their_licenses(self) -> None:
+        self.build_guide("")
+
+        self.assertEqual(self.read("html/search-libraries.js").count("Permission is hereby granted"), 2)
+
     def test_real_manual_answers_common_questions_within_three_hits(self) -> None:
         run(REPOSITORY / "scripts/build-site.sh", self.out)
 
@@ -123,30 +141,37 @@ class SiteTests(unittest.TestCase):
 
         self.assertEqual({question: hits[question] for question, answer in ANSWERS.items() if f"docs/{answer}" not in hits[question]}, {})
 
-    @needs_node
-    def test_search_ranks_the_guide_and_the_recipes_first(self) -> None:
-        parts = ("guide", "recipes", "reference", "migration", "internals")
+    def test_search_ranks_the_migration_pages_last(self) -> None:
+        parts = ("guide", "recipes", "reference", "migration")
         for part in parts:
             self.write(f"docs/{part}/a.md", "# Page\n\n## Draining servers\n\nWait.\n")
         self.build_guide(" ".join(f"[a]({part}/a.md)" for part in parts))
         question = "How do I drain a server?"
 
-        self.assertEqual(self.search(question)[question], [f"docs/{part}/a.html#draining-servers" for part in parts[:3]])
+        self.assertCountEqual(self.search(question)[question], [f"docs/{part}/a.html#draining-servers" for part in parts[:3]])
 
-    @needs_node
-    def test_search_shows_partial_matches_only_if_no_section_has_all_words(self) -> None:
-        self.build_guide("## A\n\nred green\n\n## B\n\nred\n")
+    def test_search_ranks_by_the_words_that_match(self) -> None:
+        self.build_guide("## X\n\nred\n\n## Y\n\nred green\n")
+        question = "Why is the red lamp green or blue?"
 
-        self.assertEqual(self.search("red green", "green blue", "blue"),
-                         {"red green": ["docs/guide.html#a"], "green blue": ["docs/guide.html#a"], "blue": []})
+        self.assertEqual(self.search(question, "blue"), {question: ["docs/guide.html#y", "docs/guide.html#x"], "blue": []})
 
-    @needs_node
+    def test_search_finds_other_forms_and_spellings_and_unfinished_words(self) -> None:
+        self.build_guide("## X\n\nFencing precedes the failover of a virtual IP to the witness.\n")
+        queries = ("fenced", "fails over", "floating IP", "prec", "preceedes")
+
+        self.assertEqual(self.search(*queries), {query: ["docs/guide.html#x"] for query in queries})
+
+    def test_search_ranks_a_name_above_its_words(self) -> None:
+        self.build_guide("## X\n\nA link down.\n\n## Y\n\nSet `link_down` to a higher value.\n")
+
+        self.assertEqual(self.search("link_down"), {"link_down": ["docs/guide.html#y", "docs/guide.html#x"]})
+
     def test_search_ranks_a_word_above_its_synonym(self) -> None:
         self.build_guide("## Remove\n\n## Delete\n")
 
         self.assertEqual(self.search("delete"), {"delete": ["docs/guide.html#delete", "docs/guide.html#remove"]})
 
-    @needs_node
     def test_search_leads_to_a_table_row_with_an_anchor(self) -> None:
         self.build_guide('| Code | Fix |\n|---|---|\n| <a id="mb1"></a>`MB1` | wait |\n| <a id="mb2"></a>`MB2` | retry |\n')
 
@@ -162,6 +187,14 @@ class SiteTests(unittest.TestCase):
             self.assertIn(expected, self.read("html/docs/earlier/start.html"))
         self.assertNotIn("earlier", html + self.read("html/search-index.js"))
 
+    def test_page_that_was_moved_and_then_removed_leads_to_its_successor(self) -> None:
+        self.write("scripts/site/moved-pages.txt", "docs/first.md docs/second.md\ndocs/second.md docs/guide.md\n")
+
+        self.build_guide("")
+
+        for page in ("first", "second"):
+            self.assertIn('<link rel="canonical" href="guide.html">', self.read(f"html/docs/{page}.html"))
+
     def test_move_that_cannot_be_served_fails_the_build(self) -> None:
         self.write("scripts/site/moved-pages.txt", "docs/a.md docs/gone.md\nREADME.md docs/guide.md\n")
 
@@ -173,7 +206,7 @@ class SiteTests(unittest.TestCase):
 
     def test_folder_with_other_files_is_refused(self) -> None:
         self.assertEqual(run(self.script, self.root / "docs").returncode, 73)
-        self.assertEqual(sorted(os.listdir(self.root / "docs")), ["README.md", "guide.md"])
+        self.assertEqual(sorted(os.listdir(self.root / "docs")), ["README.md", "guide.md", "internals"])
 
     def test_missing_generator_is_reported_with_its_package(self) -> None:
         (self.root / "path").mkdir()
@@ -191,8 +224,8 @@ class SiteTests(unittest.TestCase):
         self.assertEqual(result.returncode, 0, result.stderr)
         return self.read("html/docs/guide.html")
 
-    def search(self, *queries: str) -> dict[str, list[str]]:
-        result = run("node", Path(__file__).with_name("search.cjs"), self.out / "html", *queries)
+    def search(self, *queries: str, part: str = "manual") -> dict[str, list[str]]:
+        result = run("node", Path(__file__).with_name("search.cjs"), self.out / "html", part, *queries)
         self.assertEqual(result.returncode, 0, result.stderr)
         return json.loads(result.stdout)
 

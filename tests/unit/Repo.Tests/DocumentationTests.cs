@@ -61,13 +61,15 @@ public partial class DocumentationTests
         Assert.Empty(broken);
     }
 
-    [Fact]
-    public void Index_lists_every_page_of_the_manual()
+    [Theory]
+    [InlineData("docs", "internals/")]
+    [InlineData("docs/internals", "adr/")]
+    public void Index_lists_every_page_of_its_part(string folder, string excluded)
     {
-        var index = Repository.Read("docs/README.md");
-        var pages = Repository.Files("docs", ".md")
-            .Select(static path => path["docs/".Length..])
-            .Where(static page => page != "README.md" && !page.StartsWith("internals/adr/", StringComparison.Ordinal));
+        var index = Repository.Read($"{folder}/README.md");
+        var pages = Repository.Files(folder, ".md")
+            .Select(path => path[(folder.Length + 1)..])
+            .Where(page => page != "README.md" && !page.StartsWith(excluded, StringComparison.Ordinal));
 
         Assert.All(pages, page => Assert.Contains($"({page})", index, StringComparison.Ordinal));
     }
@@ -96,42 +98,21 @@ public partial class DocumentationTests
         Assert.All(packages, package => Assert.Matches($@"(?m)^\| `{Regex.Escape(package)}` \|.+\|", reasons));
     }
 
+    // Names in lower case are suites of the explorer, whose own tests check that those exist.
     [Fact]
-    public void Every_guarantee_names_tests_that_exist()
+    public void Every_invariant_names_tests_that_exist()
     {
-        var projects = Repository.Files("tests", ".cs")
-            .GroupBy(path => path.Split('/')[2])
-            .ToDictionary(group => group.Key, group => string.Concat(group.Select(Repository.Read)));
-        var violations = new List<string>();
-        foreach (var line in Repository.ReadLines("docs/internals/protocol/guarantee-tests.md")
-            .Where(line => line.StartsWith("| ", StringComparison.Ordinal) && !line.StartsWith("| promise", StringComparison.Ordinal)))
-        {
-            var project = "";
-            var testCount = 0;
-            foreach (var name in InlineCode().Matches(line.Split('|')[2]).Select(found => found.Value.Trim('`')))
-            {
-                if (projects.ContainsKey(name)) project = name;
-                else if (projects.TryGetValue(project, out var code) && Regex.IsMatch(code, $@"(void|Task) {Regex.Escape(name)}\("))
-                    testCount++;
-                else violations.Add($"{name} is not a test in \"{project}\": {line}");
-            }
+        var (inTests, inSources) = (ListDeclaredNames("tests"), ListDeclaredNames("src"));
+        var rows = (
+            from line in Repository.ReadLines("docs/internals/protocol/invariants.md")
+            let row = InvariantOrGuaranteeRow().Match(line)
+            where row.Success
+            let names = InlineCode().Matches(row.Groups["tests"].Value).Select(static found => found.Value.Trim('`'))
+            select (Id: row.Groups["id"].Value, Names: names.Where(static name => char.IsUpper(name[0])).ToList())).ToList();
 
-            if (testCount == 0) violations.Add($"the guarantee names no test: {line}");
-        }
-
-        Assert.Empty(violations);
-    }
-
-    // The exploration tests check that the named suites exist.
-    [Fact]
-    public void Every_guarantee_names_an_exploration_suite_or_explains_why_it_has_none()
-    {
-        var rows = Repository.ReadLines("docs/internals/protocol/guarantee-tests.md")
-            .Where(line => line.StartsWith("| ", StringComparison.Ordinal) && !line.StartsWith("| promise", StringComparison.Ordinal))
-            .ToList();
-
-        Assert.NotEmpty(rows);
-        Assert.All(rows, row => Assert.Matches(@"^ (`[a-z0-9-]+`|no suite: \S.+)", row.Split('|').ElementAtOrDefault(3) ?? ""));
+        Assert.Contains(rows, static row => row.Id == "I41");
+        Assert.Empty(rows.Where(row => !row.Names.Any(inTests.Contains)).Select(static row => row.Id));
+        Assert.Empty(rows.SelectMany(static row => row.Names).Except(inTests).Except(inSources));
     }
 
     [Fact]
@@ -145,6 +126,17 @@ public partial class DocumentationTests
 
         Assert.All(Repository.SourceProjects, folder => Assert.Contains($"({folder["src/".Length..]})", map, StringComparison.Ordinal));
     }
+
+    private static HashSet<string> ListDeclaredNames(string folder) =>
+        [.. from path in Repository.Files(folder, ".cs")
+            from Match found in TypeOrTestDeclaration().Matches(Repository.Read(path))
+            select found.Groups["name"].Value];
+
+    [GeneratedRegex(@"\b(class|record|void|Task) (?<name>\w+)")]
+    private static partial Regex TypeOrTestDeclaration();
+
+    [GeneratedRegex(@"^\| ((?<id>I\d+) \|.*\|(?<tests>[^|]*)|(?<id>[A-Z][A-Za-z ]+) \| (?<tests>`[^|]*))\|$")]
+    private static partial Regex InvariantOrGuaranteeRow();
 
     private static IEnumerable<string> ReadAnchors(string page)
     {

@@ -12,7 +12,7 @@ namespace Membership.Scenarios.Tests;
 /// <remarks>
 /// Nodes are given by id, and durations need a unit. The commands are <c>cluster</c>, <c>start</c>, <c>submit</c>, <c>step until=</c>,
 /// <c>advance</c>, <c>settle</c>, <c>cut</c>, <c>heal</c>, <c>drop</c>, <c>keep</c>, <c>replay</c>, <c>crash</c>, <c>restart</c>,
-/// <c>pause</c>, <c>leave</c>, <c>summary</c>. docs/internals/testing.md describes their arguments.
+/// <c>pause</c>, <c>leave</c>, <c>summary</c>. The README of this project describes their arguments.
 /// </remarks>
 public sealed partial class ScenarioRunner
 {

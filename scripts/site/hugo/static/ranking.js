@@ -1,114 +1,170 @@
-// Finds the sections of the manual that match a query, and ranks them. search.js shows them.
-// This is a classic script, because a browser loads no modules from file://.
+// Ranks the sections of the site for a query. MiniSearch scores each term with BM25, and this script combines those scores.
+// All scripts of the search are classic ones, because a browser loads no modules from file://.
 
-/** @typedef {{ anchor: string, heading: string, text: string }} Section */
-/** @typedef {{ url: string, title: string, sections: Section[] }} Page */
-/** @typedef {{ page: Page, section: Section, part: string, score: number }} Hit */
+/** @typedef {{ anchor: string, heading: string, parent: string, passages: string[] }} Section */
+/** @typedef {{ url: string, title: string, isInternal: boolean, sections: Section[] }} Page */
+/** @typedef {{ page: Page, section: Section, part: string, passage: string, score: number }} Hit */
+/** @typedef {{ id: number, score: number, terms: string[] }} Match */
+/**
+ * One word of a query: the terms that count as that word, its score in each section, and how rare it is.
+ * @typedef {{ terms: Set<string>, scores: Map<number, number>, rarity: number }} Word
+ */
 
+/**
+ * @type {{ toTerms(text: string): string[], toNames(text: string): string[], findSynonyms(term: string): string[],
+ *   isVague(term: string): boolean }}
+ */
+const TERMS = Reflect.get(globalThis, 'searchTerms');
+
+// The first match counts. The catalogues have hundreds of short entries, which a reader looks up by their names.
 const PARTS = [
-  { folder: 'docs/guide/', name: 'Guide', weight: 1 },
-  { folder: 'docs/recipes/', name: 'Recipes', weight: 0.95 },
-  { folder: 'docs/reference/', name: 'Reference', weight: 0.75 },
-  { folder: 'docs/migration/', name: 'Migration', weight: 0.7 },
-  { folder: 'docs/internals/', name: 'Internals', weight: 0.4 },
+  { url: /^docs\/guide\//, name: 'Guide', weight: 1 },
+  { url: /^docs\/recipes\//, name: 'Recipes', weight: 1 },
+  { url: /^docs\/reference\/(log-events|error-codes|problems|glossary)/, name: 'Reference', weight: 0.6 },
+  { url: /^docs\/reference\/(commands|configuration)/, name: 'Reference', weight: 0.75 },
+  { url: /^docs\/reference\//, name: 'Reference', weight: 0.9 },
+  { url: /^docs\/migration\//, name: 'Migration', weight: 0.8 },
+  { url: /^docs\/internals\//, name: 'Internals', weight: 0.9 },
+  { url: /^CHANGELOG/, name: 'Project', weight: 0.4 },
+  { url: /^/, name: 'Project', weight: 0.7 },
 ];
-const OTHER_PART = { name: 'Project', weight: 0.4 };
-const STOP_WORDS = new Set(
-  'a an and are at be by can do does for from how i if in is it must my of on or should that the to what when which with your'.split(' '));
-const SYNONYMS = [
-  'node member host machine server', 'remove delete destroy evict', 'failed dead crashed broken', 'link ring', 'partition split netsplit',
-  'send broadcast multicast publish', 'fence stonith', 'witness qdevice arbiter', 'standby drain evacuate', 'upgrade update', 'lock mutex',
-].map(line => line.split(' '));
-const SYNONYM_WEIGHT = 0.6;
-const ENDING = '(?:ing|ion|ed|es|e|s)';
-const TYPICAL_SECTION_LENGTH = 800;   // characters
+const BM25 = { k: 2, b: 0.5, d: 0.2 };
+const HEADING_REPEATS = 4;    // a word of a heading counts as so many words of the text
+const TITLE_REPEATS = 2;
+const VAGUE_WEIGHT = 0.4;
+const SYNONYM_WEIGHT = 0.65;
+const GUESS_WEIGHT = 0.7;    // for a completed or corrected word
+const PAIR_WEIGHT = 0.25;    // for two words that follow each other as in the query
+const NAME_WEIGHT = 1;
+const SAME_PAGE_WEIGHT = 0.85;    // for each better hit of the same page, so that the first hits show several pages
+const RERANKED_MAX = 100;
 
-/**
- * Returns the matching sections, best first. A section must have all words, but may lack one of three or more.
- * If no section does, those with any of the words are returned. A synonym counts as the word, with less weight.
- * @param {Page[]} pages
- * @param {string} query
- * @returns {{ hits: Hit[], words: RegExp[], isPartial: boolean }}
- */
-function rankSections(pages, query) {
-  const words = splitWords(query).map(toPattern);
-  if (words.length === 0) return { hits: [], words, isPartial: false };
-  const synonyms = words.map(withSynonyms);
-  const candidates = pages.flatMap(page => page.sections.map(section => {
-    const scores = words.map((word, index) =>
-      Math.max(scoreWord(page, section, word), SYNONYM_WEIGHT * scoreWord(page, section, synonyms[index])));
-    return { page, section, scores, missing: scores.filter(score => score === 0).length };
-  }));
-  const fewestMissing = Math.min(...candidates.map(each => each.missing));
-  const tolerated = words.length >= 3 ? 1 : 0;
-  const missingMax = fewestMissing > tolerated ? words.length - 1 : tolerated;
-  const rarities = words.map((_, index) => Math.log1p(candidates.length / (1 + candidates.filter(each => each.scores[index]).length)));
-  const phrase = new RegExp(words.map(word => word.source).join('\\S* (?:\\S+ ){0,2}'), 'i');
+class SectionSearch {
+  /** @param {Page[]} pages */
+  constructor(pages) {
+    this.entries = pages.flatMap(page => page.sections.map(section => ({ page, section })));
+    // Sections arrive as terms, so that the library only has to split them.
+    this.index = new (Reflect.get(globalThis, 'MiniSearch'))({
+      fields: ['text', 'pairs', 'names'],
+      tokenize: (/** @type {string} */ terms) => terms.split(' '),
+      searchOptions: { bm25: BM25, fields: ['text'] },
+    });
+    this.index.addAll(this.entries.map(({ page, section }, id) => {
+      const [heading, ...passages] = [section.heading, ...section.passages].map(text => TERMS.toTerms(text));
+      const titles = TERMS.toTerms(`${page.title} ${section.parent}`);
+      return {
+        id,
+        text: [...Array(HEADING_REPEATS).fill(heading), ...Array(TITLE_REPEATS).fill(titles), ...passages].flat().join(' '),
+        pairs: [heading, heading, ...passages].flatMap(toPairs).join(' '),
+        names: [section.heading, section.heading, ...section.passages].flatMap(TERMS.toNames).join(' '),
+      };
+    }));
+  }
 
-  const hits = candidates.flatMap(({ page, section, scores, missing }) => {
-    if (missing > missingMax) return [];
-    const part = PARTS.find(each => page.url.startsWith(each.folder)) ?? OTHER_PART;
-    const relevance = scores.reduce((sum, score, index) => sum + score * rarities[index], 0);
-    const closeness = phrase.test(section.heading) || phrase.test(section.text) ? 1.3 : 1;
-    const prominence = section === page.sections[0] && words.every(word => page.title.match(word)) ? 1.25 : 1;
-    const score = relevance * closeness * prominence * (1 + headingShare(section, synonyms) / 2) * part.weight / (1 + missing);
-    return [{ page, section, part: part.name, score }];
-  });
-  return { hits: hits.sort((first, second) => second.score - first.score), words: synonyms, isPartial: fewestMissing > 0 };
+  /**
+   * Returns the sections that have any word of the query, best first, and the terms that were looked for.
+   * @param {string} query
+   * @returns {{ hits: Hit[], terms: Set<string> }}
+   */
+  search(query) {
+    const terms = TERMS.toTerms(query);
+    const words = [...new Set(terms)].map(term => this.findWord(term)).filter(word => word.scores.size > 0);
+    /** @type {Map<number, number>} */
+    const scores = new Map();
+    const add = (/** @type {number} */ id, /** @type {number} */ score) => scores.set(id, (scores.get(id) ?? 0) + score);
+    for (const word of words) word.scores.forEach((score, id) => add(id, score));
+    for (const pair of toPairs(terms)) for (const { id, score } of this.find(pair, { fields: ['pairs'] })) add(id, PAIR_WEIGHT * score);
+    for (const name of TERMS.toNames(query)) for (const { id, score } of this.find(name, { fields: ['names'] })) add(id, NAME_WEIGHT * score);
+
+    const hits = [...scores].map(([id, score]) => {
+      const entry = this.entries[id];
+      const part = PARTS.find(each => each.url.test(entry.page.url)) ?? PARTS[0];
+      const coverage = measureShare(words, word => word.scores.has(id));
+      return { ...entry, part: part.name, passage: entry.section.passages[0] ?? '', score: score * part.weight * (0.5 + coverage) };
+    }).sort(byScore);
+    const best = spreadOverPages(hits.slice(0, RERANKED_MAX).map(hit => rerank(hit, words)).sort(byScore));
+    return { hits: [...best, ...hits.slice(RERANKED_MAX)], terms: new Set(words.flatMap(word => [...word.terms])) };
+  }
+
+  /**
+   * A section counts with the word or with its best synonym. A word that the site lacks may be unfinished or misspelt.
+   * @param {string} term
+   * @returns {Word}
+   */
+  findWord(term) {
+    const [exact, synonyms] = [this.find(term), TERMS.findSynonyms(term)];
+    const isUnknown = exact.length === 0 && synonyms.length === 0 && /^[a-z]{3,}$/.test(term);
+    const guessed = isUnknown ? this.find(term, { prefix: true, fuzzy: term.length > 5 && 1, weights: { prefix: 1, fuzzy: 1 } }) : [];
+    /** @type {[Match[], number][]} */
+    const alternatives = [[exact, 1], [guessed, GUESS_WEIGHT]];
+    for (const matches of synonyms.map(synonym => this.find(synonym))) {
+      // A rare synonym must not outrank a common word.
+      alternatives.push([matches, SYNONYM_WEIGHT * Math.min(1, this.measureRarity(exact.length) / this.measureRarity(matches.length))]);
+    }
+
+    const importance = TERMS.isVague(term) ? VAGUE_WEIGHT : 1;
+    const [terms, scores] = [new Set(), new Map()];
+    for (const [matches, weight] of alternatives) {
+      for (const match of matches) {
+        scores.set(match.id, Math.max(scores.get(match.id) ?? 0, importance * weight * match.score));
+        match.terms.forEach(each => terms.add(each));
+      }
+    }
+    return { terms, scores, rarity: importance * this.measureRarity(scores.size) };
+  }
+
+  /**
+   * @param {string} term
+   * @returns {Match[]}
+   */
+  find(term, options = {}) { return this.index.search(term, options); }
+
+  /** @param {number} sections The number of sections that have a word. */
+  measureRarity(sections) { return Math.log(1 + this.entries.length / (1 + sections)); }
 }
 
 /**
- * Returns a pattern for the word and its synonyms.
- * @param {RegExp} word
+ * Prefers a section that has the words within one paragraph or table row, and one whose heading has no other words.
+ * @param {Hit} hit
+ * @param {Word[]} words
+ * @returns {Hit}
  */
-function withSynonyms(word) {
-  const synonyms = SYNONYMS.find(group => group.some(each => each.match(word))) ?? [];
-  return new RegExp([word, ...synonyms.map(toPattern)].map(each => each.source).join('|'), 'gi');
+function rerank(hit, words) {
+  const heading = TERMS.toTerms(hit.section.heading);
+  const around = [...heading, ...TERMS.toTerms(hit.page.title)];
+  const shareIn = (/** @type {string[]} */ terms) => measureShare(words, word => terms.some(term => word.terms.has(term)));
+  const passages = hit.section.passages.map(text => ({ text, terms: TERMS.toTerms(text) }));
+  const closeness = Math.max(shareIn(around), ...passages.map(({ terms }) => shareIn([...around, ...terms])));
+  const [shown] = passages.map(({ text, terms }) => ({ text, score: shareIn(terms) })).sort(byScore);
+  const headingShare = heading.filter(term => words.some(word => word.terms.has(term))).length / Math.max(heading.length, 1);
+  return { ...hit, passage: shown?.text ?? '', score: hit.score * (1 + closeness) * (1 + headingShare * shareIn(heading)) };
+}
+
+/** @param {Hit[]} hits Best first. */
+function spreadOverPages(hits) {
+  return hits.map((hit, index) => {
+    const better = hits.slice(0, index).filter(other => other.page === hit.page).length;
+    return { ...hit, score: hit.score * SAME_PAGE_WEIGHT ** better };
+  }).sort(byScore);
 }
 
 /**
- * Returns the words without punctuation. Stop words are left out, unless there are no others.
- * @param {string} text
+ * Returns how much of the query is present, from 0 to 1. Rare words count more.
+ * @param {Word[]} words
+ * @param {(word: Word) => boolean} isPresent
  */
-function splitWords(text) {
-  const words = text.toLowerCase().split(/\s+/).map(word => word.replace(/^["(]+|(['’]s)?[?!.,:;")]*$/g, '')).filter(Boolean);
-  const significant = words.filter(word => !STOP_WORDS.has(word));
-  return significant.length > 0 ? significant : words;
+function measureShare(words, isPresent) {
+  const sum = (/** @type {Word[]} */ some) => some.reduce((total, word) => total + word.rarity, 0);
+  return sum(words.filter(isPresent)) / (sum(words) || 1);
 }
+
+/** @param {string[]} terms */
+function toPairs(terms) { return terms.slice(1).map((term, index) => `${terms[index]}+${term}`); }
 
 /**
- * Returns a pattern for the words that differ from this one only in their ending: "fencing" also finds "fenced".
- * A word of five letters or more also finds those that begin with it. Shorter ones would find too much: "add" is not "address".
- * @param {string} word
+ * @param {{ score: number }} first
+ * @param {{ score: number }} second
  */
-function toPattern(word) {
-  const start = /^[a-z0-9]/.test(word) ? '(?<![a-z0-9])' : '';
-  const literal = word.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&');
-  const stem = word.match(`^([a-z]{3,}?)${ENDING}$`)?.[1] ?? literal;
-  const longer = word.length >= 5 ? `${literal}[a-z]*|` : '';
-  return new RegExp(`${start}(?:${longer}${stem}${ENDING}?(?![a-z]))`, 'gi');
-}
+function byScore(first, second) { return second.score - first.score; }
 
-/**
- * A word counts most in the heading. In the text, each repetition counts less, and so does a word in a long section, as in BM25.
- * @param {Page} page
- * @param {Section} section
- * @param {RegExp} word
- */
-function scoreWord(page, section, word) {
-  const count = section.text.match(word)?.length ?? 0;
-  const inText = count / (count + 0.6 + 0.6 * section.text.length / TYPICAL_SECTION_LENGTH);
-  return (section.heading.match(word) ? 1.5 : 0) + (page.title.match(word) ? 0.4 : 0) + inText;
-}
-
-/**
- * Returns how much of the heading consists of the query's words, from 0 to 1.
- * @param {Section} section
- * @param {RegExp[]} words
- */
-function headingShare(section, words) {
-  const heading = splitWords(section.heading);
-  return heading.filter(each => words.some(word => each.match(word))).length / Math.max(heading.length, 1);
-}
-
-Object.assign(globalThis, { rankSections });
+Object.assign(globalThis, { SectionSearch });

@@ -1,60 +1,77 @@
 // The search page. It lists the sections that ranking.js finds in search-index.js.
 
-/** @typedef {{ page: { url: string, title: string }, section: { anchor: string, heading: string, text: string }, part: string }} Result */
+/** @typedef {{ page: { url: string, title: string }, section: { anchor: string, heading: string }, part: string, passage: string }} Result */
 
 const RESULTS_MAX = 50;
-const EXCERPT_LENGTH = 220;
+const EXCERPT_WORDS = 40;
 
-startSearch(query => Reflect.get(window, 'rankSections')(Reflect.get(window, 'searchIndex'), query));
+/** The search of the manual and that of the internals. Each is built at its first use. */
+const searches = new Map();
 
-/**
- * Shows the results for the query in the URL, and updates them while the reader types.
- * @param {(query: string) => { hits: Result[], words: RegExp[], isPartial: boolean }} search
- */
-function startSearch(search) {
+startSearch();
+
+/** Shows the results for the query in the URL, and updates them while the reader types. */
+function startSearch() {
   const input = /** @type {HTMLInputElement} */ (document.querySelector('input[name=q]'));
-  const summary = /** @type {HTMLElement} */ (document.getElementById('Summary'));
-  const list = /** @type {HTMLElement} */ (document.getElementById('Results'));
+  const internals = /** @type {HTMLInputElement} */ (document.getElementById('Internals'));
+  const parameters = new URLSearchParams(location.search);
+  input.value = parameters.get('q') ?? '';
+  internals.checked = parameters.has('internals');
   const update = () => {
-    const query = input.value.trim();
-    const { hits, words, isPartial } = search(query);
-    const anyWord = new RegExp(`(${words.map(word => word.source).join('|')})`, 'i');
-    list.replaceChildren(...hits.slice(0, RESULTS_MAX).map(hit => renderResult(hit, anyWord)));
-    const count = hits.length === 1 ? '1 section matches' : `${hits.length} sections match`;
-    const limit = hits.length > RESULTS_MAX ? ` These are the best ${RESULTS_MAX}.` : '';
-    const found = `${count} ${isPartial && hits.length > 0 ? 'only some words of ' : ''}"${query}".${limit}`;
-    summary.textContent = query ? found : 'Type words, a configuration key or an error code into the search field.';
+    showResults(input.value.trim(), internals.checked);
+    history.replaceState(null, '', `?${new URLSearchParams({ q: input.value })}${internals.checked ? '&internals' : ''}`);
   };
-  input.value = new URLSearchParams(location.search).get('q') ?? '';
-  input.addEventListener('input', () => {
-    update();
-    history.replaceState(null, '', `?${new URLSearchParams({ q: input.value })}`);
-  });
+  input.addEventListener('input', update);
+  internals.addEventListener('change', update);
+  input.form?.addEventListener('submit', event => event.preventDefault());    // loading the page would build the index again
   input.focus();
   update();
 }
 
 /**
- * @param {Result} result
- * @param {RegExp} anyWord
+ * @param {string} query
+ * @param {boolean} isInternal
  */
-function renderResult({ page, section, part }, anyWord) {
-  const place = element('p', `${part} › ${page.title}`);
-  place.className = 'place';
-  // split() returns the captured words at the odd indexes.
-  const pieces = excerpt(section.text, anyWord).split(anyWord).map((piece, index) => (index % 2 ? element('mark', piece) : piece));
-  return element('li', element('h2', link(`${page.url}#${section.anchor}`, section.heading)), place, element('p', ...pieces));
+function showResults(query, isInternal) {
+  if (!searches.has(isInternal)) {
+    /** @type {{ isInternal: boolean }[]} */
+    const pages = Reflect.get(window, 'searchIndex');
+    searches.set(isInternal, new (Reflect.get(window, 'SectionSearch'))(pages.filter(page => page.isInternal === isInternal)));
+  }
+
+  /** @type {{ hits: Result[], terms: Set<string> }} */
+  const { hits, terms } = searches.get(isInternal).search(query);
+  document.getElementById('Results')?.replaceChildren(...hits.slice(0, RESULTS_MAX).map(hit => renderResult(hit, terms)));
+  const count = hits.length === 1 ? '1 section matches' : `${hits.length} sections match`;
+  const limit = hits.length > RESULTS_MAX ? ` These are the best ${RESULTS_MAX}.` : '';
+  const hint = 'Type a question, a configuration key or an error code into the search field.';
+  document.getElementById('Summary')?.replaceChildren(query ? `${count} "${query}".${limit}` : hint);
 }
 
 /**
- * Returns whole words around the first match.
- * @param {string} text
- * @param {RegExp} anyWord
+ * @param {Result} result
+ * @param {Set<string>} terms
  */
-function excerpt(text, anyWord) {
-  const start = text.lastIndexOf(' ', text.search(anyWord) - EXCERPT_LENGTH / 3) + 1;
-  const end = text.indexOf(' ', start + EXCERPT_LENGTH);
-  return `${start > 0 ? '… ' : ''}${end < 0 ? text.slice(start) : `${text.slice(start, end)} …`}`;
+function renderResult({ page, section, part, passage }, terms) {
+  const place = element('p', `${part} › ${page.title}`);
+  place.className = 'place';
+  return element('li', element('h2', link(`${page.url}#${section.anchor}`, section.heading)), place, element('p', ...excerpt(passage, terms)));
+}
+
+/**
+ * Returns the words around the first match, with the matches marked.
+ * @param {string} text
+ * @param {Set<string>} terms
+ */
+function excerpt(text, terms) {
+  /** @type {(text: string) => string[]} */
+  const toTerms = Reflect.get(window, 'searchTerms').toTerms;
+  const isMatch = (/** @type {string} */ word) => toTerms(word).some(term => terms.has(term));
+  const words = text.split(' ');
+  const start = Math.max(0, Math.min(words.findIndex(isMatch) - EXCERPT_WORDS / 4, words.length - EXCERPT_WORDS));
+  const shown = `${start > 0 ? '… ' : ''}${words.slice(start, start + EXCERPT_WORDS).join(' ')}`;
+  const pieces = shown.split(/([A-Za-z0-9]+)/).map(piece => (isMatch(piece) ? element('mark', piece) : piece));
+  return start + EXCERPT_WORDS < words.length ? [...pieces, ' …'] : pieces;
 }
 
 /**

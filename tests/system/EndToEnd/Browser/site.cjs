@@ -10,7 +10,8 @@ const SCREENS = { desktop: { width: 1440, height: 900 }, phone: { width: 390, he
 
 async function search(page, query) {
   await page.getByRole('searchbox').fill(query);
-  await Promise.all([page.waitForEvent('load'), page.keyboard.press('Enter')]);
+  await page.keyboard.press('Enter');
+  await page.waitForURL(/search\.html/);
   return page.locator('#Results h2 a').evaluateAll(links => links.map(link => link.getAttribute('href').split('#')[0]));
 }
 
@@ -34,13 +35,17 @@ async function checkQueries(page) {
   assert.ok((await search(page, 'timing.grace')).includes('docs/reference/configuration.html'));
   assert.ok((await search(page, '--json exit')).includes('docs/reference/commands.html'));
   assert.equal((await search(page, 'fencing xyzzy'))[0], 'docs/guide/fencing.html');
-  assert.match(await page.locator('#Summary').innerText(), /^\d+ sections match only some words of "fencing xyzzy"/);
   assert.deepEqual(await search(page, 'xyzzy'), []);
   assert.deepEqual(await search(page, ' '), []);
-  assert.deepEqual(await search(page, '<b>([*\\'), []);
-  assert.equal(await page.locator('#Summary').innerText(), '0 sections match "<b>([*\\".');
+  assert.deepEqual(await search(page, '<xyzzy>([*\\'), []);
+  assert.equal(await page.locator('#Summary').innerText(), '0 sections match "<xyzzy>([*\\".');
   await page.getByRole('searchbox').fill('fenced');
   assert.ok((await page.locator('#Results mark').allInnerTexts()).includes('fencing'), 'typing updates the results, with other endings');
+  assert.ok(!(await search(page, 'lease')).some(url => url.includes('internals/')));
+  await page.goto(new URL('docs/internals/README.html', index).href);
+  assert.match((await search(page, 'lease'))[0], /internals\//);
+  await page.getByRole('checkbox').uncheck();
+  assert.doesNotMatch(await page.locator('#Results h2 a').first().getAttribute('href'), /internals\//);
 }
 
 async function checkEveryPageFits(page) {

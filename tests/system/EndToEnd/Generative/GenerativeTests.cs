@@ -6,7 +6,7 @@ using Xunit.Abstractions;
 
 namespace Membership.EndToEnd.Generative;
 
-/// <summary>Runs real services on three nodes through the faults and operations that a seed draws. See docs/internals/testing.md.</summary>
+/// <summary>Runs real services on three nodes through the faults and operations that a seed draws. See README.md.</summary>
 [Trait("Depth", "system")]
 public sealed class GenerativeTests(ITestOutputHelper output)
 {
