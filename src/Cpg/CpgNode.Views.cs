@@ -10,9 +10,10 @@ namespace Membership.Cpg;
 //  - A message changes memberships only if its sender is known, and nodes that know each other deliver the same messages in the same order.
 //  - At a regular view, a node stays known only if it was known and continues from the previous view. The members on all other nodes leave
 //    with reason NodeDown. Nodes that know each other were in the same view, so those that continue deliver the same transitional view and
-//    keep the same set.
+//    keep the same set. A node that came from another ring becomes unknown, because it may have ordered messages that this one never saw.
 //  - Unknown nodes become known all at once, when the join lists of all view members have been delivered. Every member that reaches this
-//    position knows all members.
+//    position knows all members. Their group members join with reason NodeUp. A membership that its own node's list lacks is then removed,
+//    which never happens if all nodes follow the protocol, and the buffered messages take effect in order.
 // If every member of a view is already known, no exchange is needed. By the invariant, all members reach that conclusion together.
 //
 // A view can end before all join lists are delivered. The exchange is then aborted at the transitional view, which all continuing nodes

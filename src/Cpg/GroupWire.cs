@@ -5,17 +5,52 @@ using Membership.Totem;
 namespace Membership.Cpg;
 
 /// <summary>The first byte of a process group message. The upper four bits are zero.</summary>
+/// <remarks>
+/// Slots, sessions, pids, counts and part numbers are varints. Slots count from 1. Session 0xFFFFFFFF and pid 0 are ordinary values.
+/// </remarks>
 internal enum GroupMessageKind : byte
 {
+    /// <summary>Slot, payload.</summary>
     Message = 1,
+
+    /// <summary>Slot, session, pid, and the group's name in UTF-8 to the end of the message.</summary>
     Join = 2,
+
+    /// <summary>Reason u8 (1 leave, 2 process down), then one or more slots in ascending order.</summary>
     Leave = 3,
+
+    /// <summary>
+    /// Flags u8 (bit 0: last part), part number from 0, ring id, then groups to the end of the message. A group is a name with its length
+    /// u8, a count of at least 1, and that many triples of slot, session and pid.
+    /// </summary>
+    /// <remarks>
+    /// Names ascend in byte order across all parts, and sessions ascend within a group. A name may be repeated with higher sessions, to
+    /// continue a large group in the next part. Only the last part may be empty.
+    /// </remarks>
     JoinList = 4,
+
+    /// <summary>
+    /// To the end of the message: session, a varint length, and that many bytes: process id u32, then host, program and label, each with a
+    /// length u8. Length 0 ends the description.
+    /// </summary>
     Describe = 5,
+
+    /// <summary>From protocol version 6 on: slot, a W3C traceparent of 55 ASCII bytes, payload.</summary>
     TracedMessage = 6,
 }
 
-/// <summary>Serializes process group messages (docs/internals/protocol/wire.md, "Groups").</summary>
+/// <summary>Serializes process group messages.</summary>
+/// <remarks>
+/// <para>
+/// Every member drops these messages, and counts them by reason: an unknown kind or flag, missing or trailing bytes, a join with a slot
+/// that is in use, a leave or a message with a slot that is no membership, a join list for another ring, and any message from a node whose
+/// groups are not known. A malformed join list for the current ring counts as empty, so that no member waits for it.
+/// </para>
+/// <para>
+/// A received name must have 1 to 255 bytes of valid UTF-8 without control characters. The rule for new names is stricter, but depends on
+/// the runtime's Unicode tables, and all members must accept or drop a message identically.
+/// </para>
+/// </remarks>
 internal static class GroupWire
 {
     /// <summary>The maximum size of the header (kind, slot and trace context) that precedes a payload.</summary>

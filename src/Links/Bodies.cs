@@ -4,6 +4,11 @@ using System.Text;
 namespace Membership.Links;
 
 /// <summary>The type of an encrypted datagram body, stored in its first byte.</summary>
+/// <remarks>
+/// All kinds but suspicions, Leaving, Frame and Fragment continue with a <see cref="DatagramDestination"/>. A path reply then has the size
+/// u16. A suspicion has the suspects as a bitmask u64 and their silence in microseconds u32; with ids, the silence comes first. A kind that
+/// does not match the peer's wire version is malformed.
+/// </remarks>
 internal enum DatagramBodyKind : byte
 {
     /// <summary>A connectivity report that needs no reply.</summary>

@@ -15,7 +15,8 @@ internal enum DatagramClass : byte
 /// <summary>The 24-byte plaintext header of each datagram. The whole header is authenticated as associated data.</summary>
 /// <remarks>
 /// Layout, little-endian: version u8, class u8, key id u8, link u8, sender u16, total length u16, counter u64, low half of the incarnation
-/// id u64.
+/// id u64. The version is 1 in both wire versions. Key ids are 1 to 255, and links 0 to 7. The counter of a sealed datagram counts the
+/// sender's datagrams on its link.
 /// </remarks>
 internal readonly record struct WireHeader(
     byte Version, DatagramClass Class, byte KeyId, LinkId Link, NodeId Sender, int Length, ulong Counter, ulong ShortIncarnation)

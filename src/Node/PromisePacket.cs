@@ -3,7 +3,7 @@ using Membership.Links;
 
 namespace Membership.Node;
 
-/// <summary>A request for a promise, or the promise that answers it (docs/internals/protocol/wire.md, "Promises").</summary>
+/// <summary>A request for a promise, or the promise that answers it (docs/internals/protocol/leases.md).</summary>
 /// <param name="IsRequest">True for a request, and false for a promise.</param>
 /// <param name="Incarnation">The short incarnation id of the daemon that asks.</param>
 /// <param name="Stamp">The time of the request, on that daemon's clock.</param>

@@ -18,9 +18,13 @@ public static class RingServiceId
     /// <summary>Requests that a member's daemon exit. See <see cref="Expulsion"/>.</summary>
     public const byte Expulsions = 4;
 
-    /// <summary>Requests that the daemons of all members stop in order. The payload is ignored.</summary>
+    /// <summary>Requests that the daemons of all members stop in order, from protocol version 6 on. The payload is ignored.</summary>
     public const byte ClusterStop = 5;
 
     /// <summary>Messages between the members' hosts that change no replicated state.</summary>
+    /// <remarks>
+    /// From protocol version 7 on, each holds one MemberMessage of problems.proto: a question for a resource's recent output, which a
+    /// client has asked for, its answer, or an action of the web page for the other members' histories. They are never repeated.
+    /// </remarks>
     public const byte HostMessages = 6;
 }

@@ -13,6 +13,7 @@ namespace Membership.Quorum;
 /// once a member reports a supported version as committed, or once every member has announced that it is converting. In the second case
 /// the first primary view raises the version in the record. Otherwise no member can complete the state exchange: none gains quorum, those
 /// that had it keep their resources, and nothing is decided or written. The older release can then be reinstalled on this node.
+/// The conversion takes no new configuration number. Release 0.1.0 converts to version 4, so no new cluster forms with its nodes.
 /// </para>
 /// <para>
 /// Once the cluster has committed a supported version, an older daemon is an outdated member. It gives up quorum when it receives that

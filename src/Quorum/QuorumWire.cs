@@ -3,30 +3,42 @@ using Membership.Links;
 namespace Membership.Quorum;
 
 /// <summary>The messages of quorum. They must stay below <see cref="QuorumServiceRanges.Checkpoints"/>.</summary>
+/// <remarks>
+/// Each begins with the kind and the ring id: representative u16, sequence u64, incarnation u64. A blob or a text is a length u32 and that
+/// many bytes.
+/// </remarks>
 internal enum QuorumMessageKind : byte
 {
     /// <summary>A <see cref="FullReport"/> without voter sets. Only daemons that predate them send it, and they are refused.</summary>
+    /// <remarks>Flags u8 (bit 0: wait-for-all is active; 1: quorate just before this view; 2: has no record), then the record.</remarks>
     Report = QuorumServiceRanges.Quorum,
 
     /// <summary>A proposal to change the voting configuration or to end wait-for-all.</summary>
+    /// <remarks>Tag u64, kind u8, node u16, votes u64, overrides u8 (1: requested without quorum).</remarks>
     Propose = 2,
 
     /// <summary>The sender has persisted the pending configuration with the given number.</summary>
     Acknowledge = 3,
 
     /// <summary>Announces whether the sender holds the witness's grant for this view.</summary>
+    /// <remarks>Granted u8, the witness's epoch u32, and the minimum era of the replicated tables u32 (older nodes write 0).</remarks>
     Witness = 4,
 
     /// <summary>A member's quorum record, its voter sets and its file, sent once in each view that has new members.</summary>
     FullReport = 5,
 
     /// <summary>The sender has reloaded its configuration file.</summary>
+    /// <remarks>
+    /// Error (text, empty if there is none), voter set (blob), request u64. Once there is a desired version: managed u8, and the digest of
+    /// the bundle that the file came from (text, empty if there is none).
+    /// </remarks>
     File = 6,
 
     /// <summary>The highest configuration number that the witness has persisted, as reported to the sender.</summary>
     WitnessVotingNumber = 7,
 
     /// <summary>An operator asks every member to reload its configuration file.</summary>
+    /// <remarks>A random request u64.</remarks>
     ReadFiles = 8,
 
     /// <summary>
@@ -34,12 +46,14 @@ internal enum QuorumMessageKind : byte
     /// whose record needs conversion always adds the offer, and then its oldest version. Sent before the report, and again when the offer
     /// changes. Releases without protocol versions ignore this message and never send it.
     /// </summary>
+    /// <remarks>Each is a u32, and further bytes belong to newer releases. A member whose report comes first supports version 0.</remarks>
     ProtocolVersion = 9,
 
     /// <summary>
     /// The number of the latest witness grant to a ring without the sender. Precedes a <see cref="Witness"/> message that announces a
     /// grant.
     /// </summary>
+    /// <remarks>A u32, whose highest value means that the witness does not know.</remarks>
     LastGrantElsewhere = 10,
 }
 
@@ -47,7 +61,10 @@ internal enum QuorumMessageKind : byte
 internal enum ProposalKind : byte
 {
     SetVotes = 1,
+
+    /// <summary>Sets the expected votes, including the witness's.</summary>
     SetExpected = 2,
+
     CancelWaitForAll = 3,
 
     /// <summary>Excludes the absent voters, because the last-man-standing window has elapsed.</summary>
@@ -57,12 +74,14 @@ internal enum ProposalKind : byte
     Downscale = 5,
 
     /// <summary>Ends wait-for-all on all members, because the sender's start wait has elapsed.</summary>
+    /// <remarks>Nodes without a record still do not count.</remarks>
     EndWait = 6,
 
     /// <summary>An operator confirms that a node is down, so the cluster stops waiting for it.</summary>
     ConfirmDown = 7,
 
     /// <summary>Commits the next version of the managed configuration.</summary>
+    /// <remarks>The version follows the proposal, and then the nodes that are confirmed to stay down (count u16, that many u16).</remarks>
     SetDesired = 8,
 }
 

@@ -3,8 +3,7 @@ using Membership.Links;
 namespace Membership.Quorum;
 
 /// <summary>
-/// Serializes voter sets for messages and for disk (docs/internals/protocol/wire.md, "Quorum"). Each distinct set is written once and then
-/// referenced by its index.
+/// Serializes voter sets for messages and for disk. Each distinct set is written once and then referenced by its index.
 /// </summary>
 internal static class VoterSetCodec
 {

@@ -207,7 +207,7 @@ public sealed record QuorumRecord(
     /// <summary>The record of a node on its first start.</summary>
     public static readonly QuorumRecord Empty = new(0, [], VotingConfiguration.Initial, [], 0);
 
-    /// <summary>Serializes the record for the state directory. See docs/internals/protocol/wire.md, "Quorum", for the layout.</summary>
+    /// <summary>Serializes the record for the state directory. A report has the same bytes.</summary>
     public byte[] Encode()
     {
         var writer = new StateWriter();

@@ -6,7 +6,8 @@ namespace Membership.Replication;
 /// <summary>Completes abridged state reports from the full reports of the same exchange.</summary>
 /// <remarks>
 /// Members that come from the same primary view have the same state, so only the first of them sends it. The result depends only on the
-/// delivered reports and is equal to an exchange of full reports (I76).
+/// delivered reports and is equal to an exchange of full reports (I76). If all members have reported and no state matches a digest, that
+/// member sends its report again in full, and the exchange waits for it.
 /// </remarks>
 internal static class OmittedStates
 {

@@ -209,12 +209,16 @@ public sealed partial class ReplicationNode
         else SendExpiryConfirmation(effects);
     }
 
+    /// <summary>
+    /// The first byte, counted from the start of the table's range. The ring id, the round u32 and the protocol version u32 follow. A
+    /// release that does not know these kinds drops them and never reports, so the tables make no progress until that node is upgraded.
+    /// </summary>
     private enum MessageKind : byte
     {
         /// <summary>A member's state report, sent once per state exchange.</summary>
         Report,
 
-        /// <summary>An operation on one table.</summary>
+        /// <summary>An operation: its number u64, which increases within the sender's incarnation, the table u8 and a blob.</summary>
         Operation,
 
         /// <summary>The sender has waited long enough for all leases outside the view that it can account for to have expired.</summary>
@@ -227,6 +231,10 @@ public sealed partial class ReplicationNode
         IndefinitePartition,
 
         /// <summary>A snapshot chunk of a large table, for the members that lack the state.</summary>
+        /// <remarks>
+        /// First u8, last u8, then a part of the table. In the first chunk, each node's last operation precedes that part: a list of node
+        /// u16, incarnation u64 and number u64.
+        /// </remarks>
         SnapshotChunk,
 
         /// <summary>

@@ -1,6 +1,6 @@
 namespace Membership.Totem;
 
-/// <summary>The type of a ring protocol packet, stored in its first byte (docs/internals/protocol/wire.md).</summary>
+/// <summary>The type of a ring protocol packet, stored in its first byte.</summary>
 /// <remarks>The kinds from 32 on belong to promises, which the ring never sees.</remarks>
 internal enum PacketKind : byte
 {

@@ -1,7 +1,7 @@
 namespace Membership.Virtual;
 
 /// <summary>
-/// The content type of a datagram, numbered as in docs/internals/protocol/wire.md. Link-layer bodies are below 100; ring packets are 100
+/// The content type of a datagram, numbered as in src/Links/Bodies.cs. Link-layer bodies are below 100; ring packets are 100
 /// plus their type.
 /// </summary>
 public enum DatagramKind

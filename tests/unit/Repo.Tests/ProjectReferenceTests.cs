@@ -61,7 +61,7 @@ public class ProjectReferenceTests
     {
         var name = GetProjectName(path);
 
-        Assert.True(AllowedReferences.ContainsKey(name), $"{path} is not among the projects in docs/internals/architecture.md");
+        Assert.True(AllowedReferences.ContainsKey(name), $"{path} needs an entry in {nameof(AllowedReferences)}");
         var allowed = FindAllowedReferences(name);
         var references = ReadIncludes(path, "ProjectReference").Select(GetProjectName);
 

@@ -8,7 +8,35 @@
  *   CRASHES  crashed nodes
  *   EARLY    long timers that expire while datagrams are still in flight
  *   COPIES   duplicates of a Join or a commit token, which arrive at any later time
- * MUTANT inserts one known protocol bug. README.md lists the mutants and the assertion that detects each.
+ *
+ * MUTANT inserts one known protocol bug, to show that the assertions can fail:
+ *   1  the representative forgets the ring sequence number that it used (I7)
+ *   2  the representative installs the proposed ring without the commit rounds, so its members have not accepted it
+ *   3  safe messages are delivered like agreed ones at the end of the regular view (I26)
+ *   4  all messages after a gap are delivered (I20)
+ *   5  the obligation from a completed recovery is forgotten, which needs two crashes (I28)
+ *   6  a node installs the ring at the second quiet visit, before every member has every message (I23)
+ *
+ * The model includes:
+ * - Node state. The model mirrors TotemNode in src/Totem. A node has a gather epoch, its row of the connectivity
+ *   matrix, the Joins of the current gather, its proposal by the clique rule (D7), its silent and failed peers, and a
+ *   count of consensus timeouts.
+ * - Merges and failure detection. Nodes announce their rings, merge, and back off after a merge that changed nothing
+ *   (D11). A node learns of a crash at any later time (D8).
+ * - Commit. The commit token circulates twice with each member's state. A node rejects the commit token if it is stale
+ *   (wrong epoch, already filled in, or an older ring), or if its members differ from the node's own proposal.
+ * - Recovery. The token has sequence numbers, aru and retransmission requests. Quiet visits, installSeq and
+ *   stability work as in TotemNode.Recovery.cs. The model includes the resending of D10 and the obligation of D13.
+ * - Messages. The old ring has two messages from one or two senders: an agreed one, then a safe one. -DSAFE_FIRST
+ *   reverses their order. Each frame that a node lacks counts as a loss.
+ * - Losses. A loss is a Join or a frame to one receiver, or a token together with all its retransmissions. The loss of
+ *   a single copy of a token is not modelled, because the token is retransmitted.
+ * - Timers. Short timers (Join, announcement, the wait before an exclusion) expire only when nothing is in flight.
+ *   Long timers (token, consensus, merge) expire only when the short ones have no more work. -DEARLY=n lets n long
+ *   timers expire at any time.
+ *
+ * One manual search: spin -a ring.pml; gcc -O2 -DSAFETY -DNOCLAIM -DNOREDUCE -DVECTORSZ=1024 -o pan pan.c; ./pan -E -m100000
+ * After it has found an error, "spin -t -DLOSSES=... ring.pml" prints the trace.
  */
 #ifndef LOSSES
 #define LOSSES 2

@@ -4,7 +4,7 @@ using Membership.Links;
 namespace Membership.Daemon.Ring;
 
 /// <summary>
-/// The unencrypted header of a datagram (docs/internals/protocol/wire.md). Its fields are untrusted until the link layer has authenticated
+/// The unencrypted header of a datagram (src/Links/WireHeader.cs). Its fields are untrusted until the link layer has authenticated
 /// the datagram.
 /// </summary>
 /// <param name="Sender">The node that claims to have sent the datagram.</param>

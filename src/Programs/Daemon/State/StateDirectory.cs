@@ -32,14 +32,11 @@ internal sealed class StateDirectory : INodeStateStore, IDisposable
         "MBRRING1", reservation => BitConverter.GetBytes(reservation.UpTo),
         bytes => bytes.Length == 8 ? new RingSequenceReservation(BinaryPrimitives.ReadUInt64LittleEndian(bytes)) : null);
 
-    /// <summary>The format of the quorum file. See docs/internals/protocol/wire.md, "Quorum".</summary>
+    /// <summary>The format of the quorum file.</summary>
     public static readonly StateFileFormat<QuorumRecord> QuorumFileFormat =
         new("MBRQUOR1", record => record.Encode(), QuorumRecord.Decode) { BytesMax = 4 * 1024 * 1024 };
 
-    /// <summary>
-    /// The format of the tables file, large enough for 500 resources with long commands. See docs/internals/protocol/wire.md, "Replicated
-    /// tables".
-    /// </summary>
+    /// <summary>The format of the tables file, large enough for 500 resources with long commands.</summary>
     public static readonly StateFileFormat<PersistedTableState> TablesFileFormat =
         new("MBRTABL1", record => record.Encode(), PersistedTableState.Decode) { BytesMax = 16 * 1024 * 1024 };
 
