@@ -3,8 +3,8 @@ using System.Security.Cryptography;
 
 namespace Membership.Client.Replicas;
 
-/// <summary>The first byte of a <see cref="DictionaryCommand"/>.</summary>
-internal enum DictionaryAction : byte { Set = 1, Add, Update, Remove }
+/// <summary>The first byte of a command. SDK 0.2.0 knows only the first four, which are <see cref="DictionaryCommand"/>s.</summary>
+internal enum DictionaryAction : byte { Set = 1, Add, Update, Remove, Batch, Expire }
 
 /// <summary>A change of one key: the action, the lengths of the fingerprint and the key, the fingerprint, the key and the value.</summary>
 internal readonly ref struct DictionaryCommand(ReadOnlySpan<byte> bytes)
@@ -20,7 +20,7 @@ internal readonly ref struct DictionaryCommand(ReadOnlySpan<byte> bytes)
     /// <summary>The fingerprint of the value that an update replaces.</summary>
     public ReadOnlySpan<byte> Expected => _bytes[HeaderBytes..KeyOffset];
 
-    public string Key => ValueCodec.StrictUtf8.GetString(_bytes[KeyOffset..ValueOffset]);
+    public ReadOnlySpan<byte> Key => _bytes[KeyOffset..ValueOffset];
 
     public ReadOnlySpan<byte> Value => _bytes[ValueOffset..];
 
@@ -28,11 +28,19 @@ internal readonly ref struct DictionaryCommand(ReadOnlySpan<byte> bytes)
 
     private int ValueOffset => KeyOffset + BinaryPrimitives.ReadUInt16LittleEndian(_bytes[2..]);
 
-    /// <summary>Encodes a command. Returns null if the entry is too large.</summary>
-    public static byte[]? Encode(DictionaryAction action, string key, ReadOnlySpan<byte> value, ReadOnlySpan<byte> expected)
+    /// <summary>Returns the size of a key and its value.</summary>
+    /// <exception cref="ReplicatedWriteException">The entry is too large.</exception>
+    public static int MeasureEntry(string key, ReadOnlySpan<byte> value)
     {
-        int keyBytes = ValueCodec.StrictUtf8.GetByteCount(key);
-        if ((long)keyBytes + value.Length > EntryBytesMax) return null;
+        long size = (long)ValueCodec.StrictUtf8.GetByteCount(key) + value.Length;
+        return size <= EntryBytesMax ? (int)size : throw ReplicatedWriteException.NotApplied(
+            MembershipReason.LimitReached, $"The key and its value have {size} bytes together; the limit is {EntryBytesMax}.");
+    }
+
+    /// <exception cref="ReplicatedWriteException">The entry is too large.</exception>
+    public static byte[] Encode(DictionaryAction action, string key, ReadOnlySpan<byte> value, ReadOnlySpan<byte> expected)
+    {
+        int keyBytes = MeasureEntry(key, value) - value.Length;
         byte[] command = new byte[HeaderBytes + expected.Length + keyBytes + value.Length];
         (command[0], command[1]) = ((byte)action, (byte)expected.Length);
         BinaryPrimitives.WriteUInt16LittleEndian(command.AsSpan(2), (ushort)keyBytes);

@@ -1,104 +1,171 @@
 namespace Membership.Client.Replicas;
 
+/// <summary>Receives a changed key, with its new value or null.</summary>
+internal delegate void EntryChanged(ReadOnlySpan<char> key, byte[]? value);
+
 /// <summary>The entries of a replicated dictionary, with serialized values.</summary>
-/// <remarks>
-/// Each segment has a lock, so that a lookup does not wait for a batch of writes. A snapshot shares the segments' tables, and the next
-/// write to a segment copies its table. Neither a snapshot nor the growth of a table therefore stops a large dictionary for long.
-/// </remarks>
-internal sealed class DictionaryState : IReplicatedState<DictionaryState, bool>
+/// <remarks>Until it applies its first <see cref="BatchCommand"/>, it has no stamps, and its snapshots are those of SDK 0.2.0.</remarks>
+internal sealed class DictionaryState(TimeProvider time) : IReplicatedState<DictionaryState, bool>
 {
-    private const int SegmentCount = 256;
+    /// <summary>Starts a snapshot with stamps. SDK 0.2.0 would take it for the count, and fail at the end of the stream.</summary>
+    private const int StampedLayout = int.MaxValue;
 
-    private readonly Segment[] _segments = [.. Enumerable.Range(0, SegmentCount).Select(static _ => new Segment())];
-    private int _count;
+    private readonly EntryTable<StoredEntry> _entries = new();
+    private readonly ExpirySchedule _schedule = new(time);
+    private readonly Lock _batchGate = new();
+    private volatile bool _isInBatch;
+    private volatile int _count;
+    private long _stamp;   // of the latest write
 
-    public int Count => Volatile.Read(ref _count);
-
-    /// <summary>Receives each changed key, with its new value or null.</summary>
-    public Action<string, byte[]?>? OnChanged { get; set; }
-
-    public static Task<DictionaryState> LoadAsync(Stream source, int format)
+    public DictionaryState() : this(TimeProvider.System)
     {
-        var state = new DictionaryState();
+    }
+
+    public int Count => _count;
+
+    public EntryChanged? OnChanged { get; set; }
+
+    public static Task<DictionaryState> LoadAsync(Stream source, int format) => Task.FromResult(Load(source, TimeProvider.System));
+
+    public static DictionaryState Load(Stream source, TimeProvider time)
+    {
+        var state = new DictionaryState(time);
         using var reader = new BinaryReader(source);
-        for (int left = reader.ReadInt32(); left > 0; left--)
+        int count = reader.ReadInt32();
+        bool hasStamps = count == StampedLayout;
+        if (hasStamps) (state._stamp, count) = (reader.ReadInt64(), reader.ReadInt32());
+        for (int left = count; left > 0; left--)
         {
             var (key, value) = (reader.ReadString(), GC.AllocateUninitializedArray<byte>(reader.ReadUInt16()));
             source.ReadExactly(value);
-            state.Change(key, value);
+            var (stamp, remainder) = hasStamps ? (reader.ReadInt64(), new TimeSpan(reader.ReadInt64())) : (0, TimeSpan.MaxValue);
+            state.Store(key, value, stamp, remainder);
         }
-        return Task.FromResult(state);
+        state._count = state._entries.Count;
+        return state;
     }
 
-    public byte[]? Find(string key)
+    /// <summary>Looks a key up, on any thread.</summary>
+    public StoredEntry? Find(string key)
     {
-        var segment = GetSegment(key);
-        lock (segment.Gate) return segment.Entries.TryGetValue(key, out byte[]? value) ? value : null;
+        bool exists = _entries.TryRead(key, out var entry);
+        if (!_isInBatch) return exists ? entry : null;
+
+        // A reader that has seen one change of a batch must find all the others.
+        lock (_batchGate) return _entries.TryRead(key, out entry) ? entry : null;
     }
 
     public bool Apply(ReadOnlySpan<byte> command)
     {
-        var parsed = new DictionaryCommand(command);
-        string key = parsed.Key;
-        bool isAllowed = parsed.Action switch
+        bool isApplied = true;
+        switch ((DictionaryAction)command[0])
         {
-            DictionaryAction.Set => true,
-            DictionaryAction.Add => Find(key) is null,
-            DictionaryAction.Update => Find(key) is { } current && parsed.Expected.SequenceEqual(DictionaryCommand.GetFingerprint(current)),
-            DictionaryAction.Remove => Find(key) is not null,
-            _ => throw new InvalidDataException("the command is not that of a replicated dictionary"),
-        };
-        if (isAllowed) Change(key, parsed.Action == DictionaryAction.Remove ? null : parsed.Value.ToArray());
-        return isAllowed;
+            case DictionaryAction.Batch: return ApplyBatch(command);
+            case DictionaryAction.Expire: ExpirySchedule.ApplyRemovals(command, Expire); break;
+            default: isApplied = ApplyChange(new DictionaryCommand(command)); break;
+        }
+        _count = _entries.Count;
+        return isApplied;
     }
 
-    /// <summary>Returns the entries as of now. The call must not overlap <see cref="Apply"/>, but the enumeration may.</summary>
-    public IEnumerable<KeyValuePair<string, byte[]>> Capture()
-    {
-        foreach (var segment in _segments) segment.IsShared = true;
-        return Array.ConvertAll(_segments, static segment => segment.Entries).SelectMany(static entries => entries);
-    }
+    /// <summary>Writes the removal of the entries whose time to live has passed on this replica.</summary>
+    public void RemoveExpired(Func<byte[], Task> write) => _schedule.RemoveExpired((byte)DictionaryAction.Expire, TimeSpan.Zero, write);
+
+    /// <inheritdoc cref="EntryTable{TEntry}.Capture"/>
+    public IEnumerable<KeyValuePair<string, StoredEntry>> Capture() => _entries.Capture();
 
     public Func<Stream, Task> Save(int format)
     {
-        var (count, entries) = (_count, Capture());
+        var (stamp, count, entries) = (_stamp, _entries.Count, Capture());
         return target =>
         {
             using var writer = new BinaryWriter(target);
+            if (stamp != 0)
+            {
+                writer.Write(StampedLayout);
+                writer.Write(stamp);
+            }
             writer.Write(count);
-            foreach (var (key, value) in entries)
+            foreach (var (key, entry) in entries)
             {
                 writer.Write(key);
-                writer.Write((ushort)value.Length);
-                writer.Write(value);
+                writer.Write((ushort)entry.Value.Length);
+                writer.Write(entry.Value);
+                if (stamp == 0) continue;
+                writer.Write(entry.Stamp);
+                writer.Write(_schedule.ToRemainder(entry.Expiry?.Deadline ?? TimeSpan.MaxValue).Ticks);
             }
             return Task.CompletedTask;
         };
     }
 
-    private void Change(string key, byte[]? value)
+    private bool ApplyChange(DictionaryCommand command)
     {
-        var segment = GetSegment(key);
-        var entries = segment.IsShared ? new Dictionary<string, byte[]>(segment.Entries) : segment.Entries;
-        lock (segment.Gate)
+        var key = _entries.DecodeKey(command.Key);
+        if (command.Action == DictionaryAction.Remove) return Remove(key);
+        bool isAllowed = command.Action switch
         {
-            int before = entries.Count;
-            if (value is null) entries.Remove(key);
-            else entries[key] = value;
-            (segment.Entries, segment.IsShared) = (entries, false);
-            _count += entries.Count - before;
+            DictionaryAction.Set => true,
+            DictionaryAction.Add => !_entries.TryFind(key, out _, out _),
+            DictionaryAction.Update => _entries.TryFind(key, out _, out var current)
+                && command.Expected.SequenceEqual(DictionaryCommand.GetFingerprint(current.Value)),
+            _ => throw new InvalidDataException("the command is not that of a replicated dictionary"),
+        };
+        if (isAllowed) Set(key, command.Value.ToArray(), timeToLive: null);
+        return isAllowed;
+    }
+
+    private bool ApplyBatch(ReadOnlySpan<byte> command)
+    {
+        var steps = new BatchCommand(command);
+        _stamp = steps.Stamp;
+        for (var checks = steps; checks.MoveToNextStep();)
+        {
+            if (checks.Expected is { } expected && expected != GetVersion(_entries.DecodeKey(checks.Key))) return false;
         }
+
+        lock (_batchGate)
+        {
+            _isInBatch = true;
+            while (steps.MoveToNextStep())
+            {
+                if (steps.Kind == StepKind.Set) Set(_entries.DecodeKey(steps.Key), steps.Value.ToArray(), steps.TimeToLive);
+                else if (steps.Kind == StepKind.Remove) Remove(_entries.DecodeKey(steps.Key));
+            }
+            _count = _entries.Count;
+            _isInBatch = false;
+        }
+        return true;
+    }
+
+    private EntryVersion GetVersion(ReadOnlySpan<char> key) =>
+        _entries.TryFind(key, out _, out var entry) ? entry.ComputeVersion() : EntryVersion.None;
+
+    private void Expire(ReadOnlySpan<byte> utf8, long stamp)
+    {
+        if (_entries.TryFind(_entries.DecodeKey(utf8), out string? key, out var entry) && entry.Stamp == stamp) Remove(key);
+    }
+
+    private void Set(ReadOnlySpan<char> key, byte[] value, TimeSpan? timeToLive)
+    {
+        if (_stamp != 0) _stamp++;
+        if (timeToLive is { } lifetime) Store(_entries.TryFind(key, out string? known, out _) ? known : new(key), value, _stamp, lifetime);
+        else _schedule.Replace(_entries.Set(key, new StoredEntry(value, _stamp, null)).Expiry, null);
         OnChanged?.Invoke(key, value);
     }
 
-    private Segment GetSegment(string key) => _segments[(uint)key.GetHashCode(StringComparison.Ordinal) % SegmentCount];
-
-    private sealed class Segment
+    private void Store(string key, byte[] value, long stamp, TimeSpan lifetime)
     {
-        public Lock Gate { get; } = new();
+        var expiry = lifetime == TimeSpan.MaxValue ? null : new Expiry(key, stamp, _schedule.ToDeadline(lifetime));
+        _schedule.Replace(_entries.Set(key, new StoredEntry(value, stamp, expiry)).Expiry, expiry);
+    }
 
-        public Dictionary<string, byte[]> Entries { get; set; } = [];
-
-        public bool IsShared { get; set; }
+    private bool Remove(ReadOnlySpan<char> key)
+    {
+        if (!_entries.TryFind(key, out string? stored, out var entry)) return false;
+        _entries.Remove(stored);
+        _schedule.Replace(entry.Expiry, null);
+        OnChanged?.Invoke(stored, null);
+        return true;
     }
 }

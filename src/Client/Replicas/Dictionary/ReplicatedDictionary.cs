@@ -10,6 +10,8 @@ namespace Membership.Client;
 /// <remarks>
 /// Reads are local and may be stale, and each deserializes a new value. An enumeration shows one moment, in no particular order. Writes
 /// behave like <see cref="Replica{TState, TResult}.WriteAsync"/>. A key and its serialized value have at most 63 KiB together.
+/// Each write replaces the entry's time to live, so a write without one makes the entry permanent. Writes with a version, a time to live
+/// or a batch are refused while a replica with SDK 0.2.0 runs, and after the first of them no such replica can join.
 /// </remarks>
 /// <example>
 /// <code>
@@ -27,9 +29,15 @@ public sealed class ReplicatedDictionary<TValue> : IReplica, IReadOnlyDictionary
     internal ReplicatedDictionary(
         MembershipClient client, string name, IValueCodec<TValue> codec, ReplicaOptions? options, bool awaitsDaemon)
     {
+        ArgumentNullException.ThrowIfNull(client);
         ArgumentNullException.ThrowIfNull(codec);
         _codec = codec;
-        _driver = new StateDriver<DictionaryState, bool>(client, name, options, awaitsDaemon) { OnPublished = OnPublished };
+        var time = client.Options.TimeProvider;
+        var hooks = new StateHooks<DictionaryState>(() => new(time), (source, _) => Task.FromResult(DictionaryState.Load(source, time)))
+        {
+            OnTickAsFirstReplica = RemoveExpired,
+        };
+        _driver = new StateDriver<DictionaryState, bool>(client, name, options, awaitsDaemon, hooks) { OnPublished = OnPublished };
         _driver.Start();
     }
 
@@ -46,7 +54,7 @@ public sealed class ReplicatedDictionary<TValue> : IReplica, IReadOnlyDictionary
     public IEnumerable<string> Keys => Capture().Select(static entry => entry.Key);
 
     /// <inheritdoc/>
-    public IEnumerable<TValue> Values => Capture().Select(entry => _codec.Decode(entry.Value));
+    public IEnumerable<TValue> Values => Capture().Select(entry => _codec.Decode(entry.Value.Value));
 
     /// <inheritdoc/>
     public TValue this[string key] => TryGetValue(key, out var value) ? value : throw new KeyNotFoundException($"{Name} has no key {key}");
@@ -57,35 +65,101 @@ public sealed class ReplicatedDictionary<TValue> : IReplica, IReadOnlyDictionary
     /// <inheritdoc/>
     public bool TryGetValue(string key, [MaybeNullWhen(false)] out TValue value)
     {
-        byte[]? stored = Find(key);
-        value = stored is null ? default : _codec.Decode(stored);
-        return stored is not null;
+        var entry = Find(key);
+        value = entry is { } found ? _codec.Decode(found.Value) : default;
+        return entry is not null;
+    }
+
+    /// <summary>Reads a value with its version, which is <see cref="EntryVersion.None"/> if the key is missing.</summary>
+    public bool TryGetValue(string key, [MaybeNullWhen(false)] out TValue value, out EntryVersion version)
+    {
+        var entry = Find(key);
+        (value, version) = entry is { } found ? (_codec.Decode(found.Value), found.ComputeVersion()) : (default, EntryVersion.None);
+        return entry is not null;
     }
 
     /// <summary>Adds a key or replaces its value.</summary>
     public Task SetAsync(string key, TValue value, CancellationToken cancellationToken = default) =>
         WriteAsync(DictionaryAction.Set, key, _codec.Encode(value), [], cancellationToken);
 
+    /// <summary>Adds a key or replaces its value, and removes the entry once a time has passed.</summary>
+    /// <remarks>
+    /// The removal is a write, so all replicas and watches see it in the same order. It is never early, usually at most 250 ms late, and
+    /// waits while writes do. Until then the entry exists for reads and conditions alike.
+    /// </remarks>
+    public Task SetAsync(string key, TValue value, TimeSpan timeToLive, CancellationToken cancellationToken = default) =>
+        WriteBatchAsync([new(StepKind.Set, key, null, _codec.Encode(value), timeToLive)], cancellationToken);
+
+    /// <summary>Writes a value if the key has a version. Returns false if it has another; the local copy then shows that.</summary>
+    /// <param name="key">The key.</param>
+    /// <param name="value">The new value.</param>
+    /// <param name="expectedVersion">The version of an earlier read, or <see cref="EntryVersion.None"/> to add the key.</param>
+    /// <param name="timeToLive">The time after which the entry is removed, or null to keep it.</param>
+    /// <param name="cancellationToken">Cancels the wait. The write may still be applied.</param>
+    public Task<bool> TrySetAsync(
+        string key, TValue value, EntryVersion expectedVersion, TimeSpan? timeToLive = null,
+        CancellationToken cancellationToken = default) =>
+        WriteBatchAsync([new(StepKind.Set, key, expectedVersion, _codec.Encode(value), timeToLive)], cancellationToken);
+
     /// <summary>Adds a key. Returns false if it exists.</summary>
     public Task<bool> TryAddAsync(string key, TValue value, CancellationToken cancellationToken = default) =>
         WriteAsync(DictionaryAction.Add, key, _codec.Encode(value), [], cancellationToken);
 
     /// <summary>Replaces a value if it serializes like the comparison value. Returns false if it differs or the key is missing.</summary>
+    /// <remarks>A JSON property that differs in each read of the stored value, such as a computed age, is not compared.</remarks>
     public Task<bool> TryUpdateAsync(string key, TValue newValue, TValue comparisonValue, CancellationToken cancellationToken = default)
     {
         byte[] expected = _codec.Encode(comparisonValue);
-
-        // Another version of the program may have stored the same value with other bytes, such as JSON without a newer property.
-        if (_driver.IsReadable && Find(key) is { } stored && !stored.AsSpan().SequenceEqual(expected)
-            && _codec.Encode(_codec.Decode(stored)).AsSpan().SequenceEqual(expected))
+        if (_driver.IsReadable && Find(key) is { Value: var stored } && !stored.AsSpan().SequenceEqual(expected)
+            && new StoredValueComparison<TValue>(_codec, stored).Matches(comparisonValue))
             expected = stored;
         return WriteAsync(
             DictionaryAction.Update, key, _codec.Encode(newValue), DictionaryCommand.GetFingerprint(expected), cancellationToken);
     }
 
+    /// <summary>Adds a key or changes its value, without losing a concurrent write. Returns the value that was written.</summary>
+    /// <param name="key">The key.</param>
+    /// <param name="addValue">The value for a missing key.</param>
+    /// <param name="update">Computes the new value from the key and its value. It runs again if another write came first.</param>
+    /// <param name="timeToLive">The time after which the entry is removed, or null to keep it.</param>
+    /// <param name="cancellationToken">Cancels the wait. The write may still be applied.</param>
+    public async Task<TValue> AddOrUpdateAsync(
+        string key, TValue addValue, Func<string, TValue, TValue> update, TimeSpan? timeToLive = null,
+        CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(update);
+        if (!_driver.IsReadable) await SynchronizeAsync(cancellationToken).ConfigureAwait(false);
+        while (true)
+        {
+            var current = Find(key);
+            var value = current is { } found ? update(key, _codec.Decode(found.Value)) : addValue;
+
+            // The stored bytes are all that the result depends on, and SDK 0.2.0 can compare those.
+            var write = (timeToLive, current) switch
+            {
+                (null, null) => TryAddAsync(key, value, cancellationToken),
+                (null, { Value: var stored }) => WriteAsync(
+                    DictionaryAction.Update, key, _codec.Encode(value), DictionaryCommand.GetFingerprint(stored), cancellationToken),
+                _ => TrySetAsync(key, value, current?.ComputeVersion() ?? EntryVersion.None, timeToLive, cancellationToken),
+            };
+            if (await write.ConfigureAwait(false)) return value;
+        }
+    }
+
     /// <summary>Removes a key. Returns false if it is missing.</summary>
     public Task<bool> RemoveAsync(string key, CancellationToken cancellationToken = default) =>
         WriteAsync(DictionaryAction.Remove, key, [], [], cancellationToken);
+
+    /// <summary>Removes a key if it has a version. Returns false if it has another.</summary>
+    public Task<bool> TryRemoveAsync(string key, EntryVersion expectedVersion, CancellationToken cancellationToken = default) =>
+        WriteBatchAsync([new(StepKind.Remove, key, expectedVersion, [], null)], cancellationToken);
+
+    /// <summary>Applies all changes of a batch at once. Returns false, and changes nothing, if a key has an unexpected version.</summary>
+    public Task<bool> TryApplyAsync(DictionaryBatch<TValue> batch, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(batch);
+        return WriteBatchAsync(batch.Serialize(_codec), cancellationToken);
+    }
 
     /// <summary>Streams the changes of all writers in their order. Throws <see cref="MembershipException"/> if the replica stops.</summary>
     /// <remarks>A <see cref="DictionaryChangeKind.Reset"/> comes first, after a reload, and in place of 16 MiB of unread changes.</remarks>
@@ -114,7 +188,7 @@ public sealed class ReplicatedDictionary<TValue> : IReplica, IReadOnlyDictionary
 
     /// <inheritdoc/>
     public IEnumerator<KeyValuePair<string, TValue>> GetEnumerator() =>
-        Capture().Select(entry => KeyValuePair.Create(entry.Key, _codec.Decode(entry.Value))).GetEnumerator();
+        Capture().Select(entry => KeyValuePair.Create(entry.Key, _codec.Decode(entry.Value.Value))).GetEnumerator();
 
     /// <inheritdoc/>
     public Task WaitUntilReadyAsync(CancellationToken cancellationToken = default) => _driver.WaitUntilReadyAsync(cancellationToken);
@@ -127,26 +201,46 @@ public sealed class ReplicatedDictionary<TValue> : IReplica, IReadOnlyDictionary
 
     IEnumerator IEnumerable.GetEnumerator() => GetEnumerator();
 
-    private byte[]? Find(string key) => _driver.Published.Find(key ?? throw new ArgumentNullException(nameof(key)));
+    private StoredEntry? Find(string key) => _driver.Published.Find(key ?? throw new ArgumentNullException(nameof(key)));
 
-    private IEnumerable<KeyValuePair<string, byte[]>> Capture() => _driver.Read(static state => state.Capture());
+    private IEnumerable<KeyValuePair<string, StoredEntry>> Capture() => _driver.Read(static state => state.Capture());
 
     private Task<bool> WriteAsync(DictionaryAction action, string key, byte[] value, byte[] expected, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(key);
-        return DictionaryCommand.Encode(action, key, value, expected) is { } command
-            ? _driver.WriteAsync(command, cancellationToken)
-            : Task.FromException<bool>(ReplicatedWriteException.NotApplied(
-                MembershipReason.LimitReached,
-                $"The key and its value of {value.Length} bytes exceed the limit of {DictionaryCommand.EntryBytesMax} bytes."));
+        try
+        {
+            return _driver.WriteAsync(DictionaryCommand.Encode(action, key, value, expected), cancellationToken);
+        }
+        catch (ReplicatedWriteException tooLarge)
+        {
+            return Task.FromException<bool>(tooLarge);
+        }
     }
+
+    private Task<bool> WriteBatchAsync(ReadOnlySpan<BatchStep> steps, CancellationToken cancellationToken)
+    {
+        foreach (var step in steps) step.Validate();
+        try
+        {
+            return _driver.WriteAsync(BatchCommand.Encode(steps), isExtended: true, cancellationToken);
+        }
+        catch (ReplicatedWriteException tooLarge)
+        {
+            return Task.FromException<bool>(tooLarge);
+        }
+    }
+
+    private void RemoveExpired(DictionaryState state) =>
+        state.RemoveExpired(command => _driver.WriteAsync(command, isExtended: true, CancellationToken.None));
 
     private void OnPublished(DictionaryState state)
     {
         foreach (var watcher in _watchers) watcher.Reset();
         state.OnChanged = (key, value) =>
         {
-            foreach (var watcher in _watchers) watcher.Add(key, value);
+            string? text = null;
+            foreach (var watcher in _watchers) watcher.Add(text ??= key.ToString(), value);
         };
     }
 }

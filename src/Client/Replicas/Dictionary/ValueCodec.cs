@@ -41,6 +41,8 @@ public static class ValueCodec
         return Json((JsonTypeInfo<TValue>)options.GetTypeInfo(typeof(TValue)));
     }
 
+    internal static bool IsJson<TValue>(IValueCodec<TValue> codec) => codec is JsonCodec<TValue>;
+
     private sealed class BytesCodec : IValueCodec<byte[]>
     {
         public byte[] Encode(byte[] value) => value ?? throw new ArgumentNullException(nameof(value));
