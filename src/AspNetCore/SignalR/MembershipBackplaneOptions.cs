@@ -1,0 +1,27 @@
+namespace Membership.AspNetCore;
+
+/// <summary>The limits of the SignalR backplane. They apply to each hub separately.</summary>
+public sealed class MembershipBackplaneOptions
+{
+    /// <summary>
+    /// The bytes that may wait for one slow connection before it is closed. Default 8 MiB. A lower limit lets a burst close a healthy
+    /// connection, and a higher one costs memory.
+    /// </summary>
+    public long ConnectionBacklogBytesMax { get; set; } = 8 << 20;
+
+    /// <summary>
+    /// The bytes that may wait for this instance before it discards them and closes all its connections. Default 32 MiB.
+    /// </summary>
+    public long InstanceBacklogBytesMax { get; set; } = 32 << 20;
+
+    /// <summary>
+    /// How long a send waits for its delivery before it throws. Default 5 s, which outlasts the failure of a node or a restart of the daemon.
+    /// </summary>
+    public TimeSpan SendTimeout { get; set; } = TimeSpan.FromSeconds(5);
+
+    /// <summary>
+    /// Whether an instance closes its connections when it returns from a disconnection or a loss of quorum. Default true: the clients
+    /// reconnect, and can reload what they have missed. If false, they silently miss messages and changes of their groups.
+    /// </summary>
+    public bool ClosesConnectionsAfterGap { get; set; } = true;
+}
