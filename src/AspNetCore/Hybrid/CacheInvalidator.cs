@@ -23,7 +23,7 @@ internal sealed partial class CacheInvalidator : IInstanceGroupHandler, IAsyncDi
     private static readonly TimeSpan SendTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan RepairInterval = TimeSpan.FromMilliseconds(100);
     private static readonly Counter<long> Invalidations = ClientTelemetry.Meter.CreateCounter<long>(
-        "membership.hybrid_cache.invalidations", "{invalidation}", "Invalidations caused by other instances or by gaps, by group and kind.");
+        "membership.hybrid_cache.invalidations", "{invalidation}", "Invalidations by other instances or by gaps, by group and kind.");
 
     private readonly HybridCache _inner;
     private readonly IMemoryCache _memory;

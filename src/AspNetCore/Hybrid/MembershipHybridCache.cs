@@ -22,18 +22,20 @@ internal sealed class MembershipHybridCache : HybridCache, IAsyncDisposable
     private readonly bool _hasSecondLevel;
     private readonly FillTracker _fills;
     private readonly CacheInvalidator _invalidator;
-    private readonly LocalCacheLease _lease;
 
     public MembershipHybridCache(
-        MembershipClient client, string name, HybridCache inner, IMemoryCache memory, Flags defaultFlags, bool hasSecondLevel, ILogger logger)
+        MembershipClient client, string name, HybridCache inner, IMemoryCache memory, Flags defaultFlags, bool hasSecondLevel,
+        ILogger logger)
     {
         (_inner, _memory, _defaultFlags, _hasSecondLevel) = (inner, memory, defaultFlags, hasSecondLevel);
         _fills = new FillTracker(memory);
         _invalidator = new CacheInvalidator(client, name, inner, memory, _fills, logger);
-        _lease = new LocalCacheLease(Group);
+        Lease = new LocalCacheLease(Group);
     }
 
     public InstanceGroup Group => _invalidator.Group;
+
+    public LocalCacheLease Lease { get; }
 
     public override ValueTask<T> GetOrCreateAsync<TState, T>(
         string key, TState state, Func<TState, CancellationToken, ValueTask<T>> factory, HybridCacheEntryOptions? options = null,
@@ -43,7 +45,7 @@ internal sealed class MembershipHybridCache : HybridCache, IAsyncDisposable
         var flags = options?.Flags ?? _defaultFlags;
         // Microsoft's cache logs an empty key, and calls the factory.
         if (string.IsNullOrEmpty(key)) return _inner.GetOrCreateAsync(key, state, factory, options, tags, cancellationToken);
-        if ((flags & Flags.DisableLocalCacheRead) == 0 && _lease.Check() && !_fills.IsStale(key) && _memory.TryGetValue(key, out _))
+        if ((flags & Flags.DisableLocalCacheRead) == 0 && Lease.Check() && !_fills.IsStale(key) && _memory.TryGetValue(key, out _))
         {
             // A hit takes no lock. A miss yields the default value, so a cached default value takes the slower path too.
             var local = _inner.GetOrCreateAsync(key, state, factory, LocalReadOnly, tags: null, CancellationToken.None);
@@ -69,7 +71,8 @@ internal sealed class MembershipHybridCache : HybridCache, IAsyncDisposable
         }
     }
 
-    public override ValueTask RemoveAsync(string key, CancellationToken cancellationToken = default) => RemoveAsync([key], cancellationToken);
+    public override ValueTask RemoveAsync(string key, CancellationToken cancellationToken = default) =>
+        RemoveAsync([key], cancellationToken);
 
     public override ValueTask RemoveAsync(IEnumerable<string> keys, CancellationToken cancellationToken = default)
     {
@@ -131,7 +134,7 @@ internal sealed class MembershipHybridCache : HybridCache, IAsyncDisposable
         string[] tags, CancellationToken cancellationToken)
     {
         await Group.Started.WaitAsync(cancellationToken).ConfigureAwait(false);
-        if (!await _lease.AcquireAsync(cancellationToken).ConfigureAwait(false))
+        if (!await Lease.AcquireAsync(cancellationToken).ConfigureAwait(false))
         {
             // The second level is bypassed too, because its entries are checked against this instance's memory of removed tags.
             flags |= Flags.DisableLocalCache | Flags.DisableDistributedCache;

@@ -136,7 +136,8 @@ internal sealed class InstanceGroup : IAsyncDisposable
         while (!_stopping.IsCancellationRequested)
         {
             await follow().ConfigureAwait(false);
-            await Task.Delay(_client.Options.ReconnectDelayMax, Time, _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(_client.Options.ReconnectDelayMax, Time, _stopping.Token)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 

@@ -12,7 +12,8 @@ internal static class InstanceGroupNames
     {
         ArgumentNullException.ThrowIfNull(name, parameter);
         if (Encoding.UTF8.GetByteCount(name) is 0 or > ApplicationBytesMax || name.Any(char.IsControl))
-            throw new ArgumentException($"The name must have 1 to {ApplicationBytesMax} bytes of UTF-8, without control characters.", parameter);
+            throw new ArgumentException(
+                $"The name must have 1 to {ApplicationBytesMax} bytes of UTF-8, without control characters.", parameter);
     }
 
     public static string ForHybridCache(string application) => $"@hybrid/{application}";

@@ -48,13 +48,15 @@ internal sealed partial class InstanceGroupTelemetry(string group, ILogger logge
     [LoggerMessage(EventId = 8301, Level = LogLevel.Warning, Message = "{Group}: this instance misses messages. {Cause}")]
     private static partial void LogGap(ILogger logger, string group, string cause);
 
-    [LoggerMessage(EventId = 8302, Level = LogLevel.Information, Message = "{Group}: this instance receives all messages again, after {ElapsedMs} ms.")]
+    [LoggerMessage(EventId = 8302, Level = LogLevel.Information, Message =
+        "{Group}: this instance receives all messages again, after {ElapsedMs} ms.")]
     private static partial void LogGapEnded(ILogger logger, string group, long elapsedMs);
 
     [LoggerMessage(EventId = 8303, Level = LogLevel.Warning, Message =
         "{Group}: lost the instances {Members} ({Reason}). What they send from now on does not arrive here.")]
     private static partial void LogLost(ILogger logger, string group, string members, V1.GroupReason reason);
 
-    [LoggerMessage(EventId = 8304, Level = LogLevel.Error, Message = "{Group}: skipped an event from {Sender} that could not be processed.")]
+    [LoggerMessage(EventId = 8304, Level = LogLevel.Error, Message =
+        "{Group}: skipped an event from {Sender} that could not be processed.")]
     private static partial void LogUnprocessed(ILogger logger, string group, Member sender, Exception failure);
 }

@@ -3,7 +3,7 @@ using System.Runtime.InteropServices;
 
 namespace Membership.AspNetCore.Messaging;
 
-/// <summary>Reads a message between instances. Every method throws <see cref="InvalidDataException"/> if the message is too short.</summary>
+/// <summary>Reads a message between instances. Every method throws <see cref="InvalidDataException"/> if it is too short.</summary>
 /// <remarks>
 /// A message has the sender's number for it (8 bytes), its kind (1 byte) and its fields. Each field begins with its length or count
 /// (4 bytes). Strings are UTF-16, which preserves any .NET string. Different versions of an application exchange these messages during a

@@ -69,7 +69,8 @@ internal sealed class PendingDeliveries : IDisposable
 }
 
 /// <summary>An own message. Its task completes when this instance has processed it.</summary>
-internal sealed class PendingDelivery(long number, long startedAt) : TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)
+internal sealed class PendingDelivery(long number, long startedAt)
+    : TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)
 {
     public long Number => number;
 

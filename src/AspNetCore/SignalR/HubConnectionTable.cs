@@ -59,7 +59,8 @@ internal sealed class HubConnectionTable
                 {
                     if (_connections.TryGetValue(target, out var connection)) receivers.Add(connection);
                 }
-                else if ((kind is HubMessageKind.ToGroups ? _groups : _users).TryGetValue(target, out var members)) receivers.AddRange(members);
+                else if ((kind is HubMessageKind.ToGroups ? _groups : _users).TryGetValue(target, out var members))
+                    receivers.AddRange(members);
             }
         }
     }

@@ -28,7 +28,8 @@ internal sealed partial class HubTelemetry(string group, ILogger logger)
         "{Group}: closing {Count} connections that may have missed messages, so that their clients reconnect.")]
     private static partial void LogClosingAll(ILogger logger, string group, int count);
 
-    [LoggerMessage(EventId = 8323, Level = LogLevel.Warning, Message = "{Group}: closing the connection {Connection} after a failed write.")]
+    [LoggerMessage(EventId = 8323, Level = LogLevel.Warning, Message =
+        "{Group}: closing the connection {Connection} after a failed write.")]
     private static partial void LogWriteFailure(ILogger logger, string group, string connection, Exception failure);
 
     [LoggerMessage(EventId = 8324, Level = LogLevel.Warning, Message = "{Group}: could not send the message {Kind} about a client result.")]

@@ -38,7 +38,8 @@ public static class MembershipBackplaneExtensions
             HealthCheck, static provider => provider.GetRequiredService<HubBackplaneSet>(), null,
             [MembershipServiceCollectionExtensions.ReadyTag]));
         services.AddSingleton(provider => new HubBackplaneSet(
-            provider.GetRequiredService<MembershipClient>(), name, provider.GetRequiredService<IOptions<MembershipBackplaneOptions>>().Value,
+            provider.GetRequiredService<MembershipClient>(), name,
+            provider.GetRequiredService<IOptions<MembershipBackplaneOptions>>().Value,
             provider.GetRequiredService<ILogger<HubBackplane>>()));
         services.AddSingleton(typeof(HubLifetimeManager<>), typeof(MembershipHubLifetimeManager<>));
         return builder;

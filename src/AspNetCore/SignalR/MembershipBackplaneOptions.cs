@@ -15,7 +15,7 @@ public sealed class MembershipBackplaneOptions
     public long InstanceBacklogBytesMax { get; set; } = 32 << 20;
 
     /// <summary>
-    /// How long a send waits for its delivery before it throws. Default 5 s, which outlasts the failure of a node or a restart of the daemon.
+    /// How long a send waits for its delivery before it throws. Default 5 s, which outlasts a node's failure or a daemon's restart.
     /// </summary>
     public TimeSpan SendTimeout { get; set; } = TimeSpan.FromSeconds(5);
 

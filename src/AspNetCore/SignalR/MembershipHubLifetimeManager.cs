@@ -41,7 +41,8 @@ internal sealed class MembershipHubLifetimeManager<THub> : HubLifetimeManager<TH
         IReadOnlyList<string> connectionIds, string methodName, object?[] args, CancellationToken cancellationToken = default) =>
         _backplane.SendAsync(HubMessageKind.ToConnections, connectionIds, [], methodName, args, cancellationToken);
 
-    public override Task SendGroupAsync(string groupName, string methodName, object?[] args, CancellationToken cancellationToken = default) =>
+    public override Task SendGroupAsync(
+        string groupName, string methodName, object?[] args, CancellationToken cancellationToken = default) =>
         _backplane.SendAsync(HubMessageKind.ToGroups, [groupName], [], methodName, args, cancellationToken);
 
     public override Task SendGroupsAsync(

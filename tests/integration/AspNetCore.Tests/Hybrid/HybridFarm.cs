@@ -1,0 +1,118 @@
+using System.Collections.Concurrent;
+using Membership.AspNetCore.Hybrid;
+using Membership.AspNetCore.Messaging;
+using Membership.AspNetCore.Tests.Instances;
+using Membership.Testing;
+using Microsoft.Extensions.Caching.Distributed;
+using Microsoft.Extensions.Caching.Hybrid;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace Membership.AspNetCore.Tests.Hybrid;
+
+/// <summary>Three instances that cache one value of a database, each on its own node.</summary>
+internal sealed class HybridFarm : IAsyncDisposable
+{
+    public const string Key = "price", Tag = "prices";
+
+    private readonly List<AppInstance> _instances = [];
+    private int _queries;
+
+    private HybridFarm(TestCluster cluster) => Cluster = cluster;
+
+    public TestCluster Cluster { get; }
+
+    public string Name { get; } = Guid.NewGuid().ToString("N");
+
+    public string Database { get; set; } = "old";
+
+    public int Queries => _queries;
+
+    public ConcurrentDictionary<string, byte[]> SecondLevel { get; } = new();
+
+    /// <summary>Runs before each write to the second level, with the instance's number and the key.</summary>
+    public Func<int, string, Task> BeforeWrite { get; set; } = static (_, _) => Task.CompletedTask;
+
+    public AppInstance this[int instance] => _instances[instance - 1];
+
+    public static async Task<HybridFarm> StartAsync(bool hasSecondLevel)
+    {
+        var farm = new HybridFarm(await TestCluster.StartAsync());
+        foreach (int node in farm.Cluster.Nodes)
+        {
+            farm._instances.Add(new AppInstance(services =>
+            {
+                services.AddHybridCache();
+                services.AddMembershipHybridCache(farm.Name).Services.UseTestCluster(farm.Cluster, node);
+                if (hasSecondLevel) services.AddSingleton<IDistributedCache>(new SharedCache(farm, node));
+            }));
+            await farm.Group(node).Started;
+        }
+        return farm;
+    }
+
+    public HybridCache Cache(int instance) => this[instance].Get<HybridCache>();
+
+    public InstanceGroup Group(int instance) => this[instance].Get<MembershipHybridCache>().Group;
+
+    /// <param name="afterQuery">Delays the factory's return.</param>
+    public Task<string> ReadAsync(
+        int instance, Func<CancellationToken, Task>? afterQuery = null, CancellationToken cancellation = default) =>
+        Cache(instance).GetOrCreateAsync(
+            Key,
+            async canceled =>
+            {
+                string value = Database;
+                Interlocked.Increment(ref _queries);
+                if (afterQuery is not null) await afterQuery(canceled);
+                return value;
+            },
+            tags: [Tag], cancellationToken: cancellation).AsTask().WaitAsync(AppInstance.WaitTimeout, CancellationToken.None);
+
+    public async Task<string[]> ReadAllAsync() => [await ReadAsync(1), await ReadAsync(2), await ReadAsync(3)];
+
+    /// <summary>Waits until the instances, by default all, have processed every message that was acknowledged.</summary>
+    public async Task CatchUpAsync(params int[] instances)
+    {
+        foreach (int instance in instances is [] ? Cluster.Nodes : instances)
+        {
+            Task delivery;
+            using (var probe = InstanceMessageWriter.Begin((byte)InvalidationKind.Probe)) delivery = Group(instance).SendAsync(probe);
+            await delivery;
+        }
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        foreach (var instance in _instances) await instance.DisposeAsync();
+        await Cluster.DisposeAsync();
+    }
+
+    private sealed class SharedCache(HybridFarm farm, int instance) : IDistributedCache
+    {
+        public Task<byte[]?> GetAsync(string key, CancellationToken token = default) => Task.FromResult(Get(key));
+
+        public async Task SetAsync(string key, byte[] value, DistributedCacheEntryOptions options, CancellationToken token = default)
+        {
+            await farm.BeforeWrite(instance, key);
+            Set(key, value, options);
+        }
+
+        public Task RemoveAsync(string key, CancellationToken token = default)
+        {
+            Remove(key);
+            return Task.CompletedTask;
+        }
+
+        public Task RefreshAsync(string key, CancellationToken token = default) => Task.CompletedTask;
+
+        public byte[]? Get(string key) => farm.SecondLevel.GetValueOrDefault(key)?.ToArray();
+
+        public void Set(string key, byte[] value, DistributedCacheEntryOptions options) => farm.SecondLevel[key] = [.. value];
+
+        public void Remove(string key) => farm.SecondLevel.TryRemove(key, out _);
+
+        public void Refresh(string key)
+        {
+        }
+    }
+}
