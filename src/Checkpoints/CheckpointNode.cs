@@ -31,6 +31,9 @@ public sealed class CheckpointNode
     /// <summary>True while a node that leaves could still be needed to move the table to the cluster's voters (C5).</summary>
     public bool AreVotersChanging => IsQuorumCurrent && FindClusterWait() is null && _view?.AreVotersChanging(Quorum) == true;
 
+    /// <summary>The entries of this node's copy, which may be stale or not durable. For diagnosis only.</summary>
+    public IReadOnlyList<CheckpointEntry> LocalEntries => _copy.Table?.Entries ?? [];
+
     public Instant NextDeadline => _requests.NextDeadline;
 
     public long MalformedCount { get; private set; }

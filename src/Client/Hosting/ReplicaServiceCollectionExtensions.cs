@@ -11,10 +11,14 @@ namespace Microsoft.Extensions.DependencyInjection;
 /// <remarks>
 /// Each replica is a singleton, both without a key and with its name as the key. It loads in the background, and stops after the hosted
 /// services. Its health check <c>membership-state-NAME</c> has the tag <see cref="MembershipServiceCollectionExtensions.ReadyTag"/>, and
-/// is unhealthy while the replica is not listed. These methods also call <c>AddMembership</c>.
+/// is unhealthy while the replica is not listed. Its check <c>membership-state-NAME-live</c> has the tag <see cref="LiveTag"/>, and is
+/// unhealthy only once the replica has stopped for good. These methods also call <c>AddMembership</c>.
 /// </remarks>
 public static class ReplicaServiceCollectionExtensions
 {
+    /// <summary>The tag of the health checks that fail only when a restart of the process is the remedy.</summary>
+    public const string LiveTag = "live";
+
     /// <summary>Registers a <see cref="Replica{TState, TResult}"/>.</summary>
     public static IServiceCollection AddReplicatedState<TState, TResult>(
         this IServiceCollection services, string name, ReplicaOptions? options = null)
@@ -39,9 +43,12 @@ public static class ReplicaServiceCollectionExtensions
     {
         ReplicaNames.Validate(name);
         options?.Validate();
-        services.AddMembership().AddHealthChecks().Add(new HealthCheckRegistration(
-            $"membership-state-{name}", provider => new ReplicaService(Resolve(provider)), null,
-            [MembershipServiceCollectionExtensions.ReadyTag]));
+        services.AddMembership().AddHealthChecks()
+            .Add(new HealthCheckRegistration(
+                $"membership-state-{name}", provider => new ReplicaService(Resolve(provider)), null,
+                [MembershipServiceCollectionExtensions.ReadyTag]))
+            .Add(new HealthCheckRegistration(
+                $"membership-state-{name}-live", provider => new ReplicaLivenessCheck(Resolve(provider)), null, [LiveTag]));
         return services
             .AddKeyedSingleton<T>(name, (provider, _) => start(
                 provider.GetRequiredService<MembershipClient>(),

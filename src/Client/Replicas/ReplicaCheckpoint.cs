@@ -8,17 +8,35 @@ internal sealed class ReplicaCheckpoint(ReplicaDriver driver, ICheckpointClient 
     /// <summary>The stopped replicas of this process that could not remove themselves. Its other replicas vouch for their end.</summary>
     private static readonly ConcurrentDictionary<ReplicaId, bool> Unretired = new();
 
+    /// <exception cref="InvalidDataException">The checkpoint is not a list of replicas.</exception>
+    public static ReplicaRecord Parse(Checkpoint? checkpoint) =>
+        checkpoint is null ? ReplicaRecord.None : ReplicaRecord.Parse(checkpoint.Value.Span, checkpoint.MayBeStale);
+
     public Task ReadAsync(CancellationToken cancellationToken) => RequestAsync(async () =>
     {
         var (record, version) = await GetAsync(cancellationToken).ConfigureAwait(false);
         ReplicaId[] exited =
         [
-            .. record.Replicas
+            .. record.Holders
                 .Where(replica => Unretired.ContainsKey(replica.Id) || ProcessEvidence.HasExited(replica.Process, driver.Core.Self.Process))
                 .Select(static replica => replica.Id),
         ];
         driver.Feed(core => core.OnRecordRead(record, version, exited));
     });
+
+    /// <summary>Reads the record for a lease. Returns null if checkpoints are unavailable, in which case reads wait.</summary>
+    public async Task<ReplicaRecord?> TryReadAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            return (await GetAsync(cancellationToken).ConfigureAwait(false)).Record;
+        }
+        catch (MembershipException failure) when (failure is CheckpointException || driver.CanOutlast(failure))
+        {
+            BackgroundWork.ReportFailure(failure);
+            return null;
+        }
+    }
 
     public Task SwapAsync(ReplicaRecord record, ulong version, CancellationToken cancellationToken) => RequestAsync(async () =>
     {
@@ -39,14 +57,8 @@ internal sealed class ReplicaCheckpoint(ReplicaDriver driver, ICheckpointClient 
         Unretired.TryRemove(id, out _);
     }
 
-    /// <summary>Reserves room for a full list. A proposer stops all commits, so a full table must not refuse its longer list.</summary>
-    private static ReadOnlyMemory<byte> Pad(ReplicaRecord record)
-    {
-        if (record.Replicas.Length == 0) return record.ToBytes();
-        var padded = new byte[Checkpoint.ValueBytesMax];
-        record.ToBytes().CopyTo(padded);
-        return padded;
-    }
+    /// <summary>Reserves room for a full list, so that a full table refuses neither a longer list nor the restart of the state.</summary>
+    private static byte[] Pad(ReplicaRecord record) => record.ToBytes(paddedTo: Checkpoint.ValueBytesMax);
 
     private async Task RequestAsync(Func<Task> request)
     {
@@ -66,7 +78,7 @@ internal sealed class ReplicaCheckpoint(ReplicaDriver driver, ICheckpointClient 
         var checkpoint = await checkpoints.GetAsync(name, cancellationToken).ConfigureAwait(false);
         try
         {
-            return (ReplicaRecord.From(checkpoint), checkpoint?.Version ?? 0);
+            return (Parse(checkpoint), checkpoint?.Version ?? 0);
         }
         catch (InvalidDataException malformed)
         {

@@ -15,24 +15,36 @@ internal abstract class ReplicaDriver : IReplicaEffects, IResumableWaiter, IAsyn
     private readonly CancellationToken _stopped;
     private readonly bool _awaitsDaemon;
     private ITimer? _timer;
+    private ITimer? _leaseWaitTimer;
     private long _tickedAt;
     private Task? _shutdown;
     private bool _mayBeListed;
     private long? _newGeneration;   // reported once the application can read it
     private (ReplicaPhase Phase, string Text)? _obstacle;
 
-    protected ReplicaDriver(MembershipClient client, string name, ReplicaOptions options, bool awaitsDaemon, KeyOfCommand? keyOf)
+    protected ReplicaDriver(
+        MembershipClient client, string name, ReplicaOptions options, bool awaitsDaemon, string stateType, KeyOfCommand? keyOf)
     {
         ArgumentNullException.ThrowIfNull(client);
         ReplicaNames.Validate(name);
         options.Validate();
-        var self = new ReplicaEntry(new ReplicaId(Random.Shared.NextInt64()), options.Format, options.MinimumReplicas, new("", 0));
+        var self = new ReplicaEntry(new ReplicaId(~Random.Shared.NextInt64()), options.Format, options.MinimumReplicas, new("", 0));
         (_client, Name, _awaitsDaemon, _stopped) = (client, name, awaitsDaemon, _stopping.Token);
-        Core = new ReplicaCore(self, options.AbandonAfter, this);
+        var freshReads = keyOf is null ? null : new FreshReads(keyOf);
+        var policy = new ReplicaPolicy
+        {
+            AbandonAfter = options.AbandonAfter,
+            KeepsCopy = options.KeepCopyWhileLoading,
+            UsedFormatMax = options.UsedFormatMax,
+            StateType = stateType,
+            Reads = freshReads,
+        };
+        Core = new ReplicaCore(self, policy, this);
         Reporter = new ReplicaReporter(name, options, client.Options);
         string fullName = (keyOf is null ? ReplicaNames.Prefix : ReplicaNames.CachePrefix) + name;
         _session = new ReplicaSession(this, client, self.Id, fullName);
         _checkpoint = new ReplicaCheckpoint(this, client.Checkpoints, fullName);
+        Renewal = freshReads is null ? null : new ReadLeaseRenewal(this, _checkpoint, freshReads, Time);
     }
 
     public string Name { get; }
@@ -51,7 +63,9 @@ internal abstract class ReplicaDriver : IReplicaEffects, IResumableWaiter, IAsyn
             lock (Gate)
             {
                 var phase = StopCause is null ? Core.Phase : ReplicaPhase.Stopped;
-                string detail = _obstacle is { } obstacle && obstacle.Phase == phase ? $" {obstacle.Text}" : "";
+                string detail = phase == ReplicaPhase.Loading && Core.Obstacle.Length > 0 ? $" {Core.Obstacle}"
+                    : _obstacle is { } obstacle && obstacle.Phase == phase ? $" {obstacle.Text}"
+                    : "";
                 return new ReplicaStatus(
                     phase, StopCause is null && Core.IsListed, Core.Followed.Epoch.Generation.Number, Core.Known.Replicas.Length,
                     Core.Followed.Format, StopCause?.Message ?? ReplicaPhaseText.Describe(Name, phase, Core.Known, Core.Awaited) + detail);
@@ -62,6 +76,9 @@ internal abstract class ReplicaDriver : IReplicaEffects, IResumableWaiter, IAsyn
     protected Lock Gate { get; } = new();
 
     protected TimeProvider Time => _client.Options.TimeProvider;
+
+    /// <summary>Null unless the state is a cache.</summary>
+    protected ReadLeaseRenewal? Renewal { get; }
 
     /// <summary>An applied write whose caller is resumed once the lock is released.</summary>
     protected IResumableWaiter? LoneWrite { get; set; }
@@ -77,6 +94,7 @@ internal abstract class ReplicaDriver : IReplicaEffects, IResumableWaiter, IAsyn
         }
         RunInBackground(_session.FollowGroupAsync);
         RunInBackground(_session.FollowQuorumAsync);
+        if (Renewal is not null) RunInBackground(Renewal.RunAsync);
     }
 
     /// <summary>Passes an input to the core and performs its effects. Does nothing once the replica has stopped.</summary>
@@ -129,6 +147,10 @@ internal abstract class ReplicaDriver : IReplicaEffects, IResumableWaiter, IAsyn
 
     public abstract void Load(IncomingTransfer transfer, int format);
 
+    public abstract void Clear();
+
+    public abstract void Release();
+
     public void Multicast(ReplicaMessage message) => _session.Enqueue(message);
 
     public void ReadRecord() => RunInBackground(_checkpoint.ReadAsync);
@@ -138,6 +160,15 @@ internal abstract class ReplicaDriver : IReplicaEffects, IResumableWaiter, IAsyn
         _mayBeListed = true;
         RunInBackground(cancellationToken => _checkpoint.SwapAsync(record, expectedVersion, cancellationToken));
     }
+
+    public void AwaitLeases(ReplicaEpoch epoch)
+    {
+        _leaseWaitTimer?.Dispose();
+        _leaseWaitTimer = TimerThread.ForBlockingCallbacks(Time)
+            .CreateTimer(_ => Feed(core => core.OnLeasesExpired(epoch)), null, ReplicaLimits.LeaseWait, Timeout.InfiniteTimeSpan);
+    }
+
+    public void Diverged() => Reporter.OnDiverged();
 
     public void StateLost(long generation) => _newGeneration = generation;
 
@@ -187,7 +218,7 @@ internal abstract class ReplicaDriver : IReplicaEffects, IResumableWaiter, IAsyn
             if (_session.TakeSendFailure()) Core.OnSendFailed();
             input?.Invoke(Core);
             Core.Flush();
-            if (Core.HasState) Publish();
+            if (Core.HasCopy) Publish();
             if (_newGeneration is { } generation) Reporter.OnStateLost(generation);
             _newGeneration = null;
             _waiters.Evaluate();
@@ -234,8 +265,7 @@ internal abstract class ReplicaDriver : IReplicaEffects, IResumableWaiter, IAsyn
         {
             if (_shutdown is not null) return _shutdown;
             StopCause = cause;
-            Core.Writes.FailSent(cause.Reason, cause.Message);
-            Core.Writes.FailUnsent(cause.Reason, cause.Message);
+            Core.Stop(cause.Reason, cause.Message);
             _waiters.Fail(cause);
             return _shutdown = BackgroundWork.Start(ShutDownAsync);
         }

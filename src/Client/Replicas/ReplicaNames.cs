@@ -20,6 +20,17 @@ internal static class ReplicaNames
         if (Check(name) is { } error) throw new ArgumentException(error, nameof(name));
     }
 
+    /// <summary>Whether a group or checkpoint is that of a replicated state or a cache.</summary>
+    public static bool IsReserved(string fullName) =>
+        fullName.StartsWith(Prefix, StringComparison.Ordinal) || fullName.StartsWith(CachePrefix, StringComparison.Ordinal);
+
+    /// <summary>Returns the name that <c>mbr state</c> has for a group or checkpoint. That of a cache keeps its prefix.</summary>
+    public static string GetShortName(string fullName) =>
+        fullName.StartsWith(Prefix, StringComparison.Ordinal) ? fullName[Prefix.Length..] : fullName;
+
+    public static string GetFullName(string shortName) =>
+        shortName.StartsWith(CachePrefix, StringComparison.Ordinal) ? shortName : Prefix + shortName;
+
     /// <summary>Returns the label of a replica's session, by which <c>mbr state</c> finds it among the group's members.</summary>
     public static string GetLabel(ReplicaId id) => $"replica {id}";
 }

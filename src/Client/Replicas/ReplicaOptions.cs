@@ -9,12 +9,20 @@ public sealed record ReplicaOptions
     /// <remarks>The state uses the lowest format among its listed replicas, and refuses a newcomer with a lower one.</remarks>
     public int Format { get; init; } = 1;
 
+    /// <summary>The highest format to which the state may rise while this replica runs. The default, null, is <see cref="Format"/>.</summary>
+    /// <remarks>Set it to the previous version's format to keep a rollback possible, and remove it in a later deployment.</remarks>
+    public int? UsedFormatMax { get; init; }
+
+    /// <summary>Whether a replica that must load a snapshot keeps its old copy meanwhile, in twice the memory. Default true.</summary>
+    /// <remarks>If false, reads throw during the load, and the replica is no last resort if all others are lost meanwhile.</remarks>
+    public bool KeepCopyWhileLoading { get; init; } = true;
+
     /// <summary>Writes wait while fewer replicas are listed. Default 1, at most 16. The highest value among the listed applies.</summary>
     public int MinimumReplicas { get; init; } = 1;
 
     /// <summary>
-    /// How long to wait, with quorum, while all listed replicas are absent and their exit cannot be proved, as in containers. A new
-    /// generation then starts without their state. The default, null, waits until an operator runs <c>mbr state reset</c>.
+    /// How long to wait, with quorum, while all replicas with the state are absent and their exit cannot be proved, as after the loss
+    /// of a host. A new generation then starts without their state. The default, null, waits for <c>mbr state reset</c>.
     /// </summary>
     public TimeSpan? AbandonAfter { get; init; }
 
@@ -30,6 +38,7 @@ public sealed record ReplicaOptions
     internal void Validate()
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(Format, 1);
+        ArgumentOutOfRangeException.ThrowIfLessThan(UsedFormatMax ?? 1, 1, nameof(UsedFormatMax));
         ArgumentOutOfRangeException.ThrowIfLessThan(MinimumReplicas, 1);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(MinimumReplicas, ReplicaLimits.ReplicasMax);
         ArgumentOutOfRangeException.ThrowIfLessThan(AbandonAfter.GetValueOrDefault(), TimeSpan.Zero);

@@ -19,6 +19,7 @@ internal static class ReplicaPhaseText
                 $"is being loaded from {donor.Process}. If this lasts, check that both processes run, and read their logs.",
             ReplicaPhase.Loading => "is looking for its replicas. If none is listed, the newest copy present starts a generation.",
             ReplicaPhase.Outdated => $"now has format {record.Format}, which this program does not read. Run a newer version.",
+            ReplicaPhase.TooSlow => DescribeTooSlow("this replica"),
             ReplicaPhase.TooManyReplicas => $"already has {ReplicaLimits.ReplicasMax} replicas. Another one can join when one has stopped.",
             ReplicaPhase.Recovering when awaited.Any() => $"waits a few seconds for {Join(awaited)}, then continues without.",
             ReplicaPhase.Recovering => "is changing its list of replicas.",
@@ -27,6 +28,9 @@ internal static class ReplicaPhaseText
             ReplicaPhase.Active => $"is active in generation {record.Epoch.Generation.Number}; replicas: {record.Replicas.Length}.",
             _ => "is no longer replicated in this process.",
         };
+
+    public static string DescribeTooSlow(string replica) => $"has dropped {replica}, because it was far slower than the others. It "
+        + "returns after a delay, once it keeps up. Check its memory, its processor limit and its network.";
 
     private static string Join(IEnumerable<ReplicaEntry> replicas) => string.Join(", ", replicas.Select(static replica => replica.Process));
 }

@@ -24,6 +24,7 @@ internal sealed class ReplicaReporter(string name, ReplicaOptions options, Membe
     private readonly KeyValuePair<string, object?> _tag = new("state", name);
     private readonly string _name = name;
     private long _ticksInPhase;
+    private string? _lastThrown;
 
     public void OnWritten(long startedAt)
     {
@@ -32,7 +33,11 @@ internal sealed class ReplicaReporter(string name, ReplicaOptions options, Membe
 
     public void OnWriteFailed(ReplicatedWriteException failure) => FailedWrites.Add(1, _tag, new("indeterminate", failure.IsIndeterminate));
 
-    public void OnApplyThrew(Exception thrown) => Exceptions.Add(1, _tag, new("error.type", thrown.GetType().FullName));
+    public void OnApplyThrew(Exception thrown)
+    {
+        _lastThrown = $"{thrown.GetType().Name}: {thrown.Message.TrimEnd('.')}";
+        Exceptions.Add(1, _tag, new("error.type", thrown.GetType().FullName));
+    }
 
     public void OnTransferred(string direction, int bytes) => Transferred.Add(bytes, _tag, new("direction", direction));
 
@@ -41,6 +46,12 @@ internal sealed class ReplicaReporter(string name, ReplicaOptions options, Membe
         BackgroundWork.ReportFailure(failure);
         client.RaiseWarning(warning);
     }
+
+    public void Warn(string warning) => client.RaiseWarning(warning);
+
+    public void OnDiverged() => Warn(
+        $"State {_name} reloads, because Apply threw for a command in only some replicas. Where it did not throw, the command has taken "
+        + $"effect, even if its writer got the exception. The last exception here: {_lastThrown ?? "none"}.");
 
     public void OnStateLost(long generation)
     {

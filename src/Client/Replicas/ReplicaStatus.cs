@@ -35,6 +35,9 @@ public enum ReplicaPhase
 
     /// <summary>The replica was disposed, or has failed for good.</summary>
     Stopped,
+
+    /// <summary>The replica was dropped because it held up the writes of the others. It returns once it keeps up again.</summary>
+    TooSlow,
 }
 
 /// <summary>The condition of a replica at one moment.</summary>

@@ -3,9 +3,11 @@ namespace Membership.Client.Replicas;
 /// <summary>The part of a replica's driver that calls the application's state.</summary>
 internal sealed class StateDriver<TState, TResult>(
     MembershipClient client, string name, ReplicaOptions? options, bool awaitsDaemon, StateHooks<TState>? hooks = null)
-    : ReplicaDriver(client, name, options ?? new ReplicaOptions(), awaitsDaemon, hooks?.KeyOf)
+    : ReplicaDriver(client, name, options ?? new ReplicaOptions(), awaitsDaemon, typeof(TState).Name, hooks?.KeyOf)
     where TState : class, IReplicatedState<TState, TResult>, new()
 {
+    private const int ObstacleCharactersMax = 300;
+
     private TState _state = hooks?.Create() ?? new();
     private volatile TState? _published;
     private PendingWrite<TResult>? _latestWrite;
@@ -36,7 +38,10 @@ internal sealed class StateDriver<TState, TResult>(
     public Task<TResult> WriteAsync(byte[] command, bool isExtended, CancellationToken cancellationToken)
     {
         if (cancellationToken.IsCancellationRequested) return Task.FromCanceled<TResult>(cancellationToken);
-        var write = new PendingWrite<TResult>(command, Time.GetTimestamp(), isLone: _latestWrite?.Task.IsCompleted ?? true, Reporter);
+        var write = new PendingWrite<TResult>(command, Time.GetTimestamp(), isLone: _latestWrite?.Task.IsCompleted ?? true, Reporter)
+        {
+            IsExtended = isExtended,
+        };
         write.CancelWith(cancellationToken);
         lock (Gate)
         {
@@ -46,14 +51,16 @@ internal sealed class StateDriver<TState, TResult>(
             else if (Core.Writes.TryAdd(write)) Core.SendProgress();
             else Refuse(MembershipReason.LimitReached, $"{ReplicaLimits.QueuedBytesMax >> 20} MiB are queued. Await earlier writes first.");
         }
-        SendQueued();
+        if (isExtended && !Core.Writes.AllowsExtended && !Gate.IsHeldByCurrentThread) Resume(inline: false);
+        else SendQueued();
         return write.Task;
 
         void Refuse(MembershipReason reason, string cause) => write.Fail(ReplicatedWriteException.NotApplied(reason, cause));
     }
 
     /// <summary>Waits until the copy of a cache has every write to a key that was acknowledged before the call.</summary>
-    public ValueTask WaitUntilFreshAsync(int key, CancellationToken cancellationToken) => new(SynchronizeAsync(cancellationToken));
+    public ValueTask WaitUntilFreshAsync(int key, CancellationToken cancellationToken) =>
+        (Renewal ?? throw new InvalidOperationException("only a cache has fresh reads")).WaitUntilFreshAsync(key, cancellationToken);
 
     public async Task SynchronizeAsync(CancellationToken cancellationToken)
     {
@@ -117,6 +124,7 @@ internal sealed class StateDriver<TState, TResult>(
     public override void Load(IncomingTransfer transfer, int format) =>
         RunTransfer("LoadAsync", transfer.Id, () => Core.IsCurrent(transfer), async () =>
         {
+            CheckType(transfer.Offer?.StateType ?? "");
             using var source = new SnapshotReadStream(this, transfer);
             var loaded = await (hooks?.LoadAsync ?? TState.LoadAsync)(source, format).ConfigureAwait(false)
                 ?? throw new InvalidDataException("It returned null.");
@@ -129,6 +137,14 @@ internal sealed class StateDriver<TState, TResult>(
             });
         });
 
+    public override void Clear()
+    {
+        _state = hooks?.Create() ?? new();
+        Publish();
+    }
+
+    public override void Release() => (_state, _published) = (hooks?.Create() ?? new(), null);
+
     protected override void Publish()
     {
         if (_published == _state) return;
@@ -139,6 +155,16 @@ internal sealed class StateDriver<TState, TResult>(
     protected override void OnTickAsFirstReplica() => hooks?.OnTickAsFirstReplica?.Invoke(_state);
 
     protected override long GetStartTimestamp(IReplicaWrite write) => ((PendingWrite<TResult>)write).StartedAt;
+
+    // An application may rename its own class between two versions, so only the SDK's dictionary is told apart for certain.
+    private void CheckType(string donorType)
+    {
+        string ownType = typeof(TState).Name;
+        if (donorType.Length == 0 || donorType == ownType) return;
+        if (donorType == nameof(DictionaryState) || typeof(TState) == typeof(DictionaryState))
+            throw new InvalidDataException($"The other replicas hold a {donorType}, and this one a {ownType}. Give each state its own name.");
+        Reporter.Warn($"State {Name} is a {donorType} in the other replicas and a {ownType} here. Both must apply the same commands.");
+    }
 
     // The application's method starts on a thread of its own, so it may use the stream's blocking methods.
     private void RunTransfer(string method, TransferId id, Func<bool> isCurrent, Func<Task> run) => RunInBackground(async _ =>
@@ -156,6 +182,7 @@ internal sealed class StateDriver<TState, TResult>(
                 var failure = new MembershipException(MembershipReason.Invalid, $"{method} failed: {thrown.Message}", thrown);
                 if (!CanOutlast(failure)) throw failure;
                 Reporter.OnFailure($"The transfer of state {Name} will be repeated. {failure.Message}", thrown);
+                if (id.Newcomer == core.Self.Id) core.Obstacle = failure.Message[..Math.Min(failure.Message.Length, ObstacleCharactersMax)];
                 core.Abort(id);
             });
         }

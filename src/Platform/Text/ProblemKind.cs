@@ -457,6 +457,16 @@ public sealed record ProblemKind(string Name, IReadOnlyList<ProblemSeverity> Lev
         "The checkpoints use over 90 % of their space, beyond which writes are refused.",
         "Find unneeded ones with `mbr checkpoint list`, and remove them with `mbr checkpoint delete`.");
 
+    public static readonly ProblemKind StateAwaitsReplicas = Define("state-awaits-replicas", [Critical],
+        "replicated state {0} is down",
+        "Applications wait for a [replicated state](../guide/shared-state.md) that only absent or frozen replicas hold.",
+        "Let one of those processes continue or reconnect. If they have ended for good, run `mbr state reset NAME`.");
+
+    public static readonly ProblemKind StateLacksReplicas = Define("state-lacks-replicas", [Warning],
+        "replicated state {0} accepts no writes",
+        "Fewer replicas of a replicated state are present than its `MinimumReplicas` demands.",
+        "Start another replica, or let an absent or frozen one continue.");
+
     public static readonly ProblemKind ConfigurationFileError = Define("file-mistake", [Warning],
         "a configuration file on {0} is unusable",
         "The configuration file, the key file, a secret or a certificate is unusable. The daemon keeps running, and the problem "

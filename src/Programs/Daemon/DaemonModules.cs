@@ -14,6 +14,7 @@ using Membership.Daemon.Nodes;
 using Membership.Daemon.Output;
 using Membership.Daemon.Problems;
 using Membership.Daemon.Reconfiguration;
+using Membership.Daemon.Replicas;
 using Membership.Daemon.Resources;
 using Membership.Daemon.Ring;
 using Membership.Daemon.State;
@@ -70,7 +71,10 @@ internal sealed class DaemonModules
         var disk = DiskProbe.Create(node.StateDirectory, node.Counters.RecordDiskError);
         var problems = CreateProblemMonitor(reload, edits, disk);
         _membership = CreateMembershipApi(problems, slowClients, leaving);
-        _groups = CreateGroupApi(slowClients, fastPath, leaving);
+        var checkpoints = new CheckpointApi(RingHost, node.QuorumFormatter, TimeProvider.System);
+        var replicaFile = new WatchedReplicasFile(node.StateDirectory, WarnOfStateDirectory);
+        var replicas = new ReplicaExitMonitor(Self.Id, checkpoints.RequestAsync, replicaFile, Logger, TimeProvider.System);
+        _groups = CreateGroupApi(slowClients, fastPath, replicas, leaving);
         var operations = new ResourceOperationSubmitter(RingHost, records.Resources, records.Operations, TimeProvider.System);
         var stopGuards = new StopGuards(TimeProvider.System);
         var whatIf = new WhatIfApi(node, records.Resources);
@@ -89,7 +93,8 @@ internal sealed class DaemonModules
                 node, records.Resources, operations, () => keeper.Link.Consumers, () => reload.LastValidFile, CreateOutputSource()),
             parts.Messages.CreateModule(RingHost),
             new FencingModule(node, records.Resources, keeper.Fencing, operations),
-            new CheckpointApi(RingHost, node.QuorumFormatter, TimeProvider.System),
+            checkpoints,
+            replicas,
             _membership,
             new QuorumApi(RingHost, records.QuorumStates, node.QuorumFormatter, Incarnation),
             _groups,
@@ -151,7 +156,8 @@ internal sealed class DaemonModules
             StartupConfiguration.Ring.MessageBytesMax, Incarnation, slowClients, leaving);
     }
 
-    private GroupApi CreateGroupApi(SlowClientLog slowClients, FastPathListener? fastPath, CancellationToken leaving)
+    private GroupApi CreateGroupApi(
+        SlowClientLog slowClients, FastPathListener? fastPath, ReplicaExitMonitor replicas, CancellationToken leaving)
     {
         var records = _parts.RingRecords;
         var bytesMax = Math.Min(
@@ -159,7 +165,7 @@ internal sealed class DaemonModules
         var services = new GroupClientDependencies(
             Self.Id, Incarnation, RingHost, records.Groups, _parts.GroupLog, records.Receipts, bytesMax, TimeProvider.System,
             slowClients)
-        { FastPath = fastPath };
+        { FastPath = fastPath, OnJoining = replicas.OnJoining };
         return new GroupApi(services, leaving);
     }
 
@@ -232,20 +238,20 @@ internal sealed class DaemonModules
             Self.Id, CurrentConfiguration, () => reload.LastValidFile.Alerts, _parts.Problems, _parts.Reports,
             _parts.RingRecords.QuorumStates, _parts.RingRecords.Resources, transport, Logger, time)
         {
-            WaitingFile = new WaitingAlertsFile(directory, Warn),
-            IncidentsFile = new OpenIncidentsFile(directory, Warn),
+            WaitingFile = new WaitingAlertsFile(directory, WarnOfStateDirectory),
+            IncidentsFile = new OpenIncidentsFile(directory, WarnOfStateDirectory),
             FindPageUrl = addresses.FindOwnPage,
         };
         _parts.HistoryRecorder.Recorded += dispatcher.OnRecorded;
         return [dispatcher, new AlertApi(dispatcher)];
-
-        void Warn(string error) => Log.StateDirectoryWarning(Logger, directory, error);
 
         void LaunchKeeper()
         {
             if (!_parts.Keeper.Lease.HasPage) launcher?.StartIfNeeded();   // otherwise the session launches it
         }
     }
+
+    private void WarnOfStateDirectory(string error) => Log.StateDirectoryWarning(Logger, _parts.DaemonContext.StateDirectory, error);
 
     private KeeperLauncher? CreateKeeperLauncher() =>
         _parts.ServiceManager.IsStartedBySystemd ? null : new KeeperLauncher(_parts.KeeperDirectory, Self.Name, Logger);

@@ -21,6 +21,9 @@ internal sealed record Topology(int NodeCount)
     /// <summary>Each node also runs an application with a replica of one state.</summary>
     public bool HasReplicas { get; init; }
 
+    /// <summary>The state of the replicas is a cache, which each application also reads.</summary>
+    public bool HasCaches { get; init; }
+
     public bool HasFenceDevices => IsFencedPair || HasSingleFailure;
 
     public int HostCount => NodeCount + (HasWitness ? 1 : 0);

@@ -55,6 +55,35 @@ public sealed class ReplicatedStateTests : IAsyncLifetime
     }
 
     [Fact(Timeout = Limit)]
+    public async Task Stopped_state_keeps_its_room_in_the_checkpoints()
+    {
+        await (await OpenAsync(1)).DisposeAsync();
+
+        Assert.Equal(Checkpoint.ValueBytesMax, (await _cluster.Client(1).Checkpoints.GetAsync("@state/cache"))?.Value.Length);
+    }
+
+    [Fact(Timeout = Limit)]
+    public async Task Status_names_the_failure_of_a_load_that_is_being_repeated()
+    {
+        await _cluster.Client(1).ReplicateAsync<Unloadable, int>("broken");
+        var builder = Host.CreateEmptyApplicationBuilder(null);
+        var named = new TaskCompletionSource<ReplicaStatus>();
+        var options = new ReplicaOptions
+        {
+            OnStatusChanged = status =>
+            {
+                if (status.Description.Contains("no such column", StringComparison.Ordinal)) named.TrySetResult(status);
+            },
+        };
+        builder.Services.AddReplicatedState<Unloadable, int>("broken", options).UseTestCluster(_cluster, 2);
+        using var host = builder.Build();
+
+        await host.StartAsync();
+
+        Assert.Equal(ReplicaPhase.Loading, (await named.Task).Phase);
+    }
+
+    [Fact(Timeout = Limit)]
     public async Task Default_codec_keeps_the_fields_of_a_tuple()
     {
         var routes = await _cluster.Client(1).ReplicateDictionaryAsync<(string, int)>("routes");
@@ -169,7 +198,7 @@ public sealed class ReplicatedStateTests : IAsyncLifetime
     }
 
     [Fact(Timeout = Limit)]
-    public async Task Incomplete_snapshot_and_failing_load_are_reported()
+    public async Task Incomplete_snapshot_and_another_type_of_state_are_reported()
     {
         var replica = await _cluster.Client(1).ReplicateAsync<Forgetful, int>("cache");
         await replica.WriteAsync([1]);
@@ -177,7 +206,7 @@ public sealed class ReplicatedStateTests : IAsyncLifetime
         await Assert.ThrowsAsync<InvalidOperationException>(() => ReplicaAssert.AgreeAsync(static state => $"{state.Count}", replica));
         var failure = await Assert.ThrowsAsync<MembershipException>(() => OpenAsync(2));
 
-        Assert.IsType<EndOfStreamException>(failure.GetBaseException());
+        Assert.Contains("The other replicas hold a Forgetful", failure.Message, StringComparison.Ordinal);
         Assert.Equal(2, await replica.WriteAsync([1]));
     }
 
@@ -190,7 +219,7 @@ public sealed class ReplicatedStateTests : IAsyncLifetime
         using var host = builder.Build();
         await host.StartAsync();
         var cache = host.Services.GetRequiredService<ReplicatedDictionary<string>>();
-        Assert.Equal(HealthStatus.Unhealthy, await CheckAsync());
+        Assert.Equal((HealthStatus.Unhealthy, HealthStatus.Healthy), (await CheckAsync(), await CheckAsync("live")));
         Assert.True(Assert.Throws<MembershipException>(() => cache.Count).IsTransient);
 
         _cluster.Start(1);
@@ -201,14 +230,23 @@ public sealed class ReplicatedStateTests : IAsyncLifetime
         Assert.Equal(HealthStatus.Healthy, await CheckAsync());
         await host.StopAsync();
 
-        Assert.Equal(ReplicaPhase.Stopped, cache.Status.Phase);
+        Assert.Equal((ReplicaPhase.Stopped, HealthStatus.Unhealthy), (cache.Status.Phase, await CheckAsync("live")));
 
-        async Task<HealthStatus> CheckAsync() => (await host.Services.GetRequiredService<HealthCheckService>()
-            .CheckHealthAsync(static check => check.Name == "membership-state-cache" && check.Tags.Contains("ready"))).Status;
+        async Task<HealthStatus> CheckAsync(string tag = "ready") => (await host.Services.GetRequiredService<HealthCheckService>()
+            .CheckHealthAsync(check => check.Name.Contains("state-cache", StringComparison.Ordinal) && check.Tags.Contains(tag))).Status;
     }
 
     private Task<ReplicatedDictionary<string>> OpenAsync(int node, ReplicaOptions? options = null) =>
         _cluster.Client(node).ReplicateDictionaryAsync("cache", ValueCodec.Text, options);
+
+    private sealed class Unloadable : IReplicatedState<Unloadable, int>
+    {
+        public static Task<Unloadable> LoadAsync(Stream source, int format) => throw new InvalidDataException("no such column");
+
+        public int Apply(ReadOnlySpan<byte> command) => 0;
+
+        public Func<Stream, Task> Save(int format) => static _ => Task.CompletedTask;
+    }
 
     private sealed class Forgetful : IReplicatedState<Forgetful, int>
     {

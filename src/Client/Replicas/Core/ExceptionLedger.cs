@@ -34,6 +34,9 @@ internal sealed class ExceptionLedger(ExceptionReport initial)
 
     public bool HasNews => _thrown.Count > 0 && _thrown[Math.Min(_thrown.Count, ReportedMax) - 1] >= _reportedEnd;
 
+    /// <summary>Whether <c>Apply</c> has thrown for a write on which the listed replicas have not agreed yet.</summary>
+    public bool IsInDoubt => _thrown.Count > 0;
+
     public void OnApplied(bool hasThrown)
     {
         if (hasThrown) _thrown.Add(_end);

@@ -24,6 +24,18 @@ internal interface IReplicaEffects
     /// <summary>Builds a second state from <see cref="ReplicaCore.ReadChunk"/>, for <see cref="ReplicaCore.OnLoaded"/>.</summary>
     void Load(IncomingTransfer transfer, int format);
 
+    /// <summary>Replaces the state with the empty one, and lets readers see that at once.</summary>
+    void Clear();
+
+    /// <summary>Discards the state to save memory. A <see cref="Load"/> or a <see cref="Clear"/> precedes its next use.</summary>
+    void Release();
+
+    /// <summary>Answered by <see cref="ReplicaCore.OnLeasesExpired"/> after <see cref="ReplicaLimits.LeaseWait"/>.</summary>
+    void AwaitLeases(ReplicaEpoch epoch);
+
+    /// <summary>Reports that the local copy differs from the donor's, because <c>Apply</c> threw in only one of them (R9).</summary>
+    void Diverged();
+
     /// <summary>Reports that a generation has replaced an earlier one, whose writes may be lost.</summary>
     void StateLost(long generation);
 }

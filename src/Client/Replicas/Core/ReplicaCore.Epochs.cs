@@ -1,6 +1,6 @@
 namespace Membership.Client.Replicas;
 
-// Decides when the list of replicas changes, and starts epochs and generations (R3, R4, R7, R8, R10).
+// Decides when the list of replicas changes, and starts epochs and generations (R3, R4, R7, R8, R10 to R12).
 internal sealed partial class ReplicaCore
 {
     private ulong? _version;   // of the checkpoint that holds the known record; null if it must be read again
@@ -20,14 +20,23 @@ internal sealed partial class ReplicaCore
     /// <summary>The latest record that this replica has read, stored or seen begin.</summary>
     public ReplicaRecord Known { get; private set; } = ReplicaRecord.None;
 
-    /// <summary>The listed replicas that are absent or late, and that may still be alive.</summary>
-    public IEnumerable<ReplicaEntry> Awaited => Known.Replicas.Where(replica => !IsPresent(replica) && !IsGone(replica.Id));
+    /// <summary>The replicas on record that are absent or late, that may still be alive, and without which nothing proceeds.</summary>
+    public IEnumerable<ReplicaEntry> Awaited => (IsOrphaned && !Known.Reserves.Any(OffersCopy) ? Known.Holders : Known.Replicas)
+        .Where(replica => !IsPresent(replica) && !IsGone(replica.Id));
 
-    private (long Generation, long Epoch, long Count) Age => (_log.Epoch.Generation.Number, _log.Epoch.Number, _log.Count);
+    private (long Generation, long Epoch, long Count) Age =>
+        HasCopy ? (_log.Epoch.Generation.Number, _log.Epoch.Number, _log.Count) : default;
 
-    private ReplicaId[] Gone => _orphanedRounds > 0 && ReplicaLimits.Tick * (_orphanedRounds - 1) >= abandonAfter
-        ? [.. Known.Replicas.Select(static replica => replica.Id)]
+    private ReplicaId[] Gone => _orphanedRounds > 0 && ReplicaLimits.Tick * (_orphanedRounds - 1) >= policy.AbandonAfter
+        ? [.. Known.Holders.Select(static replica => replica.Id)]
         : _exited;
+
+    private bool IsCache => policy.Reads is not null;
+
+    /// <summary>Whether a generation that this replica starts is empty. An old copy of a cache would undo removals.</summary>
+    private bool StartsEmpty => IsCache || !HasCopy;
+
+    private int UsedFormatMax => Math.Min(Self.Format, policy.UsedFormatMax ?? Self.Format);
 
     private bool IsOrphaned => _roster.IsComplete && !Known.Replicas.Any(IsPresent);
 
@@ -37,8 +46,13 @@ internal sealed partial class ReplicaCore
     private bool IsSettled => IsListed && !NeedsEpoch && !HasUnlistedPeer && !CanRaiseFormat
         && !_roster.Responsive.Any(peer => peer.WantsAnswer && peer.Known != Known.Epoch);
 
-    private bool CanRaiseFormat => Known.Replicas.All(replica => replica.Format > Known.Format)
-        && _roster.Responsive.All(peer => peer.Sender.Format != Known.Format);
+    private int HighestCommonFormat => _roster.Responsive.Where(peer => peer.Sender.Format >= Known.Format)
+        .Select(static peer => peer.UsedFormatMax).Concat(Known.Replicas.Select(static replica => replica.Format)).Append(UsedFormatMax)
+        .Min();
+
+    private bool CanRaiseFormat => HighestCommonFormat > Known.Format;
+
+    private bool WantsExtension => Writes.AwaitsExtension && !Known.IsExtended && FindLegacyReplica() is null;
 
     /// <summary>Whether a list without the awaited replicas could commit nothing, so that dropping them would only cost copies.</summary>
     private bool LacksReplicas => IsListed && Awaited.Any() && Known.Replicas.Count(IsPresent) < Known.Minimum;
@@ -46,12 +60,13 @@ internal sealed partial class ReplicaCore
     private bool NeedsEpoch =>
         !MayConfirm || Known.Epoch != _log.Epoch || _stalledRounds > ReplicaLimits.LateRounds || _log.Diverged.Count > 0
         || !Known.Replicas.All(IsPresent) || (Known.Replicas.Length < ReplicaLimits.ReplicasMax && Newcomers.Any())
-        || _formatRounds >= ReplicaLimits.FormatRounds;
+        || _formatRounds >= ReplicaLimits.FormatRounds || WantsExtension || _lag.FindSlow(Known.Replicas).Any();
 
     /// <summary>The unlisted replicas that have loaded the state, and have confirmed in the epoch of this replica's copy.</summary>
     private IEnumerable<ReplicaEntry> Newcomers => _roster.Responsive.Select(static peer => peer.Sender)
         .Where(peer => _log.Candidates.Contains(peer.Id) && !Known.Lists(peer.Id) && !_log.Diverged.Contains(peer.Id))
         .Where(peer => _log.Epoch.Generation == Known.Epoch.Generation && peer.Format >= Known.Format)
+        .Where(peer => !(peer.Id.IsLegacy && Known.IsExtended) && _lag.MayReturn(peer.Id))
         .DistinctBy(static peer => peer.Id);
 
     /// <summary>Takes the checkpoint's record and version, with those of its replicas whose exit this host can prove.</summary>
@@ -104,6 +119,7 @@ internal sealed partial class ReplicaCore
             if (_isFollowing && !_log.Record.Lists(Self.Id) && record.Replicas.SequenceEqual(_log.Record.Replicas))
                 _reloadDelayRounds = ReplicaLimits.ReloadDelayRounds;
             if (!record.Lists(Self.Id) || _incoming is not null) StopFollowing();
+            EndNeedlessTransfers(record);
         }
         if (record.Format != Known.Format) _formatRounds = 0;
         Known = record;
@@ -114,21 +130,32 @@ internal sealed partial class ReplicaCore
         var epoch = tail.Record.Epoch;
         (_version, _isReviewDue) = (null, true);
         if (epoch.IsAtMost(_log.Epoch)) return;
+        if (_incoming is { IsAsked: true, Offer: null } early && early.Epoch == epoch) _incoming = null;   // No donor had begun it.
 
         // Only the checkpoint shows which generation is current. An abandoned replica must commit nothing until it has read that.
         if (epoch.Generation != Known.Epoch.Generation) (_isGenerationInDoubt, _knownAtRequest) = (true, null);
         else if (epoch.Number > Known.Epoch.Number) Learn(tail.Record);
         StopFollowing();
         if (_isGenerationInDoubt || !tail.Record.Lists(Self.Id)) return;
-        CommitThrough(tail.Committed);
-        var batches = tail.Batches[(int)(_log.Committed - tail.Committed)..];
-        Follow(new LogTail(tail.Record, _log.Committed, batches), _exceptions.Capture());
+        _incoming = null;
+        if (epoch.Generation != _log.Epoch.Generation && StartsEmpty)
+        {
+            effects.Clear();
+            ReplaceCopy(tail, new ExceptionReport(0, 0, 0, []));
+        }
+        else
+        {
+            CommitThrough(tail.Committed);
+            Follow(tail.From(_log.Committed), _exceptions.Capture(), keepsLease: true);
+        }
         _graceRounds = _reloadDelayRounds = 0;
     }
 
     private void Review()
     {
         _isReviewDue = false;
+        while (Writes.AwaitsExtension && IsEstablished && FindLegacyReplica() is { } legacy)
+            Writes.RefuseExtension($"It needs a newer SDK than 0.2.0 in all replicas, but {legacy.Process} has that one.");
         if (!IsOnline || _isAwaitingCheckpoint || _isWaitingForTick || IsSettled) return;
         if (_version is not { } version)
         {
@@ -146,18 +173,29 @@ internal sealed partial class ReplicaCore
         if (LacksReplicas && !HasUnlistedPeer) return;
         var kept = Known.Replicas.Where(replica => replica.Id == Self.Id || (IsPresent(replica) && !_log.Diverged.Contains(replica.Id)))
             .ToList();
+        kept = [.. kept.Except([.. _lag.FindSlow(kept)])];
 
         // Any listed replica may propose. Taking turns only avoids needless epochs.
-        int turn = Math.Min(kept.FindIndex(replica => replica.Id == Self.Id), 2) + (Known.Epoch == _log.Epoch ? 0 : 1);
-        if (_proposalRounds < turn * ReplicaLimits.TurnRounds) return;
+        int turn = WantsExtension ? 0 : Math.Min(kept.FindIndex(replica => replica.Id == Self.Id), 2);
+        if (_proposalRounds < (turn + (Known.Epoch == _log.Epoch ? 0 : 1)) * ReplicaLimits.TurnRounds) return;
 
         // Commits end with this replica's confirmations, which also lets the newcomers catch up.
         _silentThrough = Known.Epoch;
         if (_isFollowing && _proposalRounds < ReplicaLimits.LateRounds && !Newcomers.All(HasCaughtUp)) return;
         ReplicaEntry[] list = [.. kept.Concat(Newcomers.Where(HasCaughtUp)).Take(ReplicaLimits.ReplicasMax)];
-        var epoch = Known.Epoch with { Number = Known.Epoch.Number + 1 };
-        int format = _formatRounds >= ReplicaLimits.FormatRounds ? list.Min(static replica => replica.Format) : Known.Format;
-        Swap(new ReplicaRecord(epoch, format, list), version);
+        var format = _formatRounds >= ReplicaLimits.FormatRounds
+            ? Math.Max(Known.Format, Math.Min(HighestCommonFormat, list.Min(static replica => replica.Format)))
+            : Known.Format;
+        var dropped = Known.Replicas.Except(kept).ToList();
+        bool sawEstablished = _log.Epoch == Known.Epoch && _log.ConfirmedByAll is not null;
+        var record = new ReplicaRecord(Known.Epoch with { Number = Known.Epoch.Number + 1 }, format, list)
+        {
+            Reserves = list.Length < 2 ? SelectReserves(Known.Holders) : [],
+            Laggards = _lag.Update(Known, dropped.Where(replica => !_log.Diverged.Contains(replica.Id)), _roster),
+            IsExtended = Known.IsExtended || WantsExtension,
+            AwaitsLeases = IsCache && (dropped.Count > 0 || !sawEstablished),
+        };
+        Swap(record, version);
     }
 
     private void ProposeGeneration(ulong version)
@@ -168,17 +206,35 @@ internal sealed partial class ReplicaCore
         // A replica that knows another record may still add to its copy.
         if (_roster.Responsive.Any(peer => peer.Sender.Id != Self.Id && (peer.Known != Known.Epoch || HasNewerCopy(peer)))) return;
         StopFollowing();
-        _silentThrough = Known.Epoch;
+        (_silentThrough, _incoming) = (Known.Epoch, null);
         var generation = new StateGeneration(Math.Max(Known.Epoch.Generation.Number, _log.Epoch.Generation.Number) + 1, Self.Id);
         var epoch = new ReplicaEpoch(generation, Math.Max(Known.Epoch.Number, _log.Epoch.Number) + 1);
-        Swap(new ReplicaRecord(epoch, Self.Format, [Self]), version);
+        int format = Math.Clamp(StartsEmpty ? 0 : _log.Record.Format, UsedFormatMax, Self.Format);
+        var record = new ReplicaRecord(epoch, format, [Self])
+        {
+            Reserves = SelectReserves(Known.Reserves),
+            IsExtended = !StartsEmpty && _log.Record.IsExtended,
+            AwaitsLeases = IsCache,
+        };
+        Swap(record, version);
     }
 
     private void Swap(ReplicaRecord record, ulong version)
     {
-        (_proposal, _isAwaitingCheckpoint) = (_log.Capture(record), true);
+        bool isEmpty = record.Epoch.Generation != _log.Epoch.Generation && StartsEmpty;
+        (_proposal, _isAwaitingCheckpoint) = (isEmpty ? new LogTail(record, 0, []) : _log.Capture(record), true);
         effects.SwapRecord(record, version);
     }
+
+    private ReplicaEntry[] SelectReserves(IEnumerable<ReplicaEntry> holders) =>
+        IsCache ? [] : [.. holders.Where(replica => replica.Id != Self.Id && !IsGone(replica.Id))];
+
+    private ReplicaEntry? FindLegacyReplica() =>
+        Known.Holders.Concat(_roster.Responsive.Select(static peer => peer.Sender)).FirstOrDefault(static replica => replica.Id.IsLegacy);
+
+    private bool OffersCopy(ReplicaEntry reserve) => reserve.Id == Self.Id
+        ? HasCopy
+        : _roster.Responsive.Any(peer => peer.Sender.Id == reserve.Id && peer.Age != default);
 
     private bool HasCaughtUp(ReplicaEntry newcomer) => _log.GetConfirmed(newcomer.Id) >= _log.Promised;
 

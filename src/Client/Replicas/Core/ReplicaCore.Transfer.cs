@@ -1,12 +1,15 @@
 namespace Membership.Client.Replicas;
 
-// Streams the state from the first listed replica to a newcomer (R5).
+// Streams the missed batches or a snapshot from the first listed replica to a newcomer (R5).
 internal sealed partial class ReplicaCore
 {
     private readonly List<OutgoingTransfer> _outgoing = [];
     private IncomingTransfer? _incoming;
     private long _lastTransferNumber;
     private int _reloadDelayRounds;
+    private long _confirmedMax;   // the highest count that this replica has confirmed in its generation
+    private bool _isReleased;
+    private bool _hasDiverged;
 
     public bool IsCurrent(OutgoingTransfer transfer) => _outgoing.Contains(transfer);
 
@@ -15,12 +18,9 @@ internal sealed partial class ReplicaCore
     public bool HasRoom(OutgoingTransfer transfer) => transfer.Sent - transfer.Read < ReplicaLimits.UnreadChunksMax
         && _outgoing.Sum(static each => each.Sent - each.Delivered) < ReplicaLimits.UndeliveredChunksMax;
 
-    /// <summary>Sends the next chunk of a current transfer. The data must never change, and an empty chunk ends the snapshot.</summary>
-    public void SendChunk(OutgoingTransfer transfer, ReadOnlyMemory<byte> data)
-    {
+    /// <summary>Sends the next chunk of a current transfer. The data must never change, and an empty chunk is the last.</summary>
+    public void SendChunk(OutgoingTransfer transfer, ReadOnlyMemory<byte> data) =>
         effects.Multicast(new ReplicaMessage.Chunk(transfer.Id, transfer.Sent++, data));
-        if (data.IsEmpty) _outgoing.Remove(transfer);
-    }
 
     /// <summary>Takes an unread chunk of the current transfer.</summary>
     public ReadOnlyMemory<byte> ReadChunk(IncomingTransfer transfer)
@@ -37,11 +37,9 @@ internal sealed partial class ReplicaCore
     {
         var offer = transfer.Offer ?? throw new InvalidOperationException("no snapshot was offered");
         long formerCount = _log.Epoch.Generation == transfer.Epoch.Generation ? _log.Committed : 0;
-        (_incoming, _silentThrough) = (null, default);   // Only a failed attempt to start a generation can have silenced a newcomer.
-        Writes.FailSent(MembershipReason.NotPossibleNow, "This replica was dropped from the list, and has reloaded the state.");
-        Follow(offer.Tail, offer.Exceptions);
+        ReplaceCopy(offer.Tail, offer.Exceptions);
         CommitThrough(formerCount);
-        foreach (var (from, progress) in transfer.Backlog) OnProgress(from, progress);
+        Finish(transfer);
     }
 
     /// <summary>Gives up a transfer on both sides. The newcomer asks again after a delay.</summary>
@@ -62,28 +60,27 @@ internal sealed partial class ReplicaCore
         }
         if (_incoming is not null || (_isFollowing && _log.Epoch == Known.Epoch) || _reloadDelayRounds > 0) return;
         StopFollowing();
-        _incoming = new IncomingTransfer(new TransferId(Self.Id, ++_lastTransferNumber), Known.Epoch);
-        effects.Multicast(new ReplicaMessage.Ask(_lastTransferNumber, Known.Epoch));
+        _incoming = new IncomingTransfer(new TransferId(Self.Id, ++_lastTransferNumber), Known.Epoch, Known.Replicas[0].Id);
+        bool canCatchUp = HasCopy && !_hasDiverged && _log.Epoch.Generation == Known.Epoch.Generation;
+        effects.Multicast(new ReplicaMessage.Ask(_lastTransferNumber, Known.Epoch) { Committed = canCatchUp ? _log.Committed : null });
     }
 
-    private void OnTransferMessage(ReplicaId from, ReplicaMessage message)
+    private void OnTransferMessage(Member sender, ReplicaId from, ReplicaMessage message)
     {
         switch (message)
         {
             case ReplicaMessage.Ask ask:
-                OnAsk(new TransferId(from, ask.Number), ask.Epoch);
+                OnAsk(sender, new TransferId(from, ask.Number), ask);
                 break;
             case ReplicaMessage.Progress progress when _incoming is { IsAsked: true } loading:
                 if (!loading.TryBuffer(from, progress)) Abort(loading.Id);
                 break;
-            case ReplicaMessage.Offer offer when _incoming is { } loading && loading.Id == offer.Transfer:
-                loading.Offer = offer;
-                effects.Load(loading, offer.Tail.Record.Format);
+            case ReplicaMessage.Offer offer when _incoming is { Offer: null } loading && loading.Id == offer.Transfer:
+                (loading.Offer, loading.Donor, loading.DonorMember) = (offer, from, sender);
+                if (!offer.IsFromLog) LoadSnapshot(loading, offer);
                 break;
             case ReplicaMessage.Chunk chunk when _incoming is { } loading && loading.Id == chunk.Transfer:
-                (loading.IdleRounds, loading.IsComplete) = (0, chunk.Data.IsEmpty);
-                if (chunk.Index == loading.Received++) loading.Unread.Enqueue(chunk.Data);
-                else StopFollowing();
+                if (sender == loading.DonorMember || loading.Offer is null) OnChunk(loading, chunk);
                 break;
             case ReplicaMessage.Chunk chunk when FindOutgoing(chunk.Transfer) is { } saving:
                 saving.Delivered = chunk.Index + 1;
@@ -97,21 +94,124 @@ internal sealed partial class ReplicaCore
         }
     }
 
-    private void OnAsk(TransferId id, ReplicaEpoch epoch)
+    private void OnAsk(Member sender, TransferId id, ReplicaMessage.Ask ask)
     {
         if (_incoming is { } own && own.Id == id) own.IsAsked = true;
-        _outgoing.RemoveAll(earlier => earlier.Id.Newcomer == id.Newcomer);
-        if (!_isFollowing || epoch != _log.Epoch || _log.Record.Replicas[0].Id != Self.Id) return;
-        var transfer = new OutgoingTransfer(id);
+        EndTransfersTo(id.Newcomer);
+        bool servesEpoch = id.Newcomer.IsLegacy ? ask.Epoch == _log.Epoch : ask.Epoch.IsAtMost(_log.Epoch);
+        if (!_isFollowing || !servesEpoch || _log.Record.Replicas[0].Id != Self.Id || _log.Record.Lists(id.Newcomer)) return;
+        var missed = ask.Committed is { } count ? _history.FindSince(count) : null;
+        var transfer = new OutgoingTransfer(id, sender, _log.Committed) { Missed = missed };
         _outgoing.Add(transfer);
-        effects.Multicast(new ReplicaMessage.Offer(id, _log.Capture(_log.Record), _exceptions.Capture()));
-        effects.Save(transfer, _log.Record.Format);
+        effects.Multicast(new ReplicaMessage.Offer(id, _log.Capture(_log.Record), _exceptions.Capture())
+        {
+            IsFromLog = missed is not null,
+            IsEstablished = _log.ConfirmedByAll is not null,
+            StateType = policy.StateType,
+        });
+        if (missed is null) effects.Save(transfer, _log.Record.Format);
+    }
+
+    private void SendMissedBatches()
+    {
+        foreach (var transfer in _outgoing)
+        {
+            while (transfer.Missed is { } missed && HasRoom(transfer))
+            {
+                var chunk = new ReplicaEncoder();
+                while (chunk.Written.Length < ReplicaLimits.ChunkBytes && missed.TryDequeue(out var batch)) batch.Encode(chunk);
+                if (chunk.Written.IsEmpty) transfer.Missed = null;
+                SendChunk(transfer, chunk.Written);
+            }
+        }
+    }
+
+    private void LoadSnapshot(IncomingTransfer transfer, ReplicaMessage.Offer offer)
+    {
+        // A proposal that is under way could still list this replica for its earlier confirmations, unless they are outdated.
+        bool mayBeListed = _log.Epoch.Generation == transfer.Epoch.Generation && _confirmedMax >= offer.Tail.Committed
+            && (!offer.IsEstablished || offer.Tail.Record.Epoch == _log.Epoch);
+        if (!policy.KeepsCopy && HasCopy && !mayBeListed)
+        {
+            _isReleased = true;
+            _history.Restart(0);
+            policy.Reads?.OnEnded();
+            effects.Release();
+        }
+        effects.Load(transfer, offer.Tail.Record.Format);
+    }
+
+    private void OnChunk(IncomingTransfer transfer, ReplicaMessage.Chunk chunk)
+    {
+        if (transfer.Offer is not { } offer || chunk.Index != transfer.Received++)
+        {
+            (_incoming, _isReviewDue) = (null, true);
+            return;
+        }
+        (transfer.IdleRounds, transfer.IsComplete) = (0, chunk.Data.IsEmpty);
+        transfer.Unread.Enqueue(chunk.Data);
+        if (!offer.IsFromLog) return;
+        for (var batches = new ReplicaDecoder(ReadChunk(transfer).Span); !batches.IsAtEnd;)
+            transfer.Missed.Add(WriteBatch.Decode(ref batches));
+        if (transfer.IsComplete) CatchUp(transfer, offer);
+    }
+
+    private void CatchUp(IncomingTransfer transfer, ReplicaMessage.Offer offer)
+    {
+        var tail = new LogTail(offer.Tail.Record, offer.Tail.Committed - transfer.Missed.Count, [.. transfer.Missed, .. offer.Tail.Batches]);
+        Follow(tail.From(_log.Committed), _exceptions.Capture(), keepsLease: false);
+        CommitThrough(offer.Tail.Committed);
+        if (_exceptions.Compare(transfer.Donor, offer.Exceptions) != Divergence.None)
+        {
+            _hasDiverged = true;
+            transfer.EndBacklog();
+            effects.Diverged();
+        }
+        Finish(transfer);
+    }
+
+    private void ReplaceCopy(LogTail tail, ExceptionReport exceptions)
+    {
+        _isReleased = _hasDiverged = false;
+        _history.Restart(tail.Committed);
+        Writes.FailSent(MembershipReason.NotPossibleNow, "This replica was dropped from the list, and has reloaded the state.");
+        Follow(tail, exceptions, keepsLease: false);
+    }
+
+    private void Finish(IncomingTransfer transfer)
+    {
+        (_incoming, _silentThrough, Obstacle) = (null, default, "");   // Only a failed attempt to start a generation silences a newcomer.
+        foreach (var (from, progress) in transfer.Backlog) OnProgress(from, progress);
+        policy.Reads?.OnApplied(_log.Committed, _exceptions.IsInDoubt);
+        if (transfer.HasBacklogEnded) StopFollowing();
     }
 
     private void OnAborted(TransferId id)
     {
         _outgoing.RemoveAll(transfer => transfer.Id == id);
-        if (_incoming?.Id == id) (_incoming, _reloadDelayRounds) = (null, ReplicaLimits.ReloadDelayRounds);
+        if (_incoming is { } own && own.Id == id) (_incoming, _reloadDelayRounds) = (null, ReplicaLimits.ReloadDelayRounds);
+    }
+
+    private void EndTransfersTo(ReplicaId newcomer) => _outgoing.RemoveAll(transfer => transfer.Id.Newcomer == newcomer);
+
+    private void EndTransfersWith(Member departed)
+    {
+        _outgoing.RemoveAll(transfer => transfer.Newcomer == departed);
+        if (_incoming is { } own && (own.DonorMember ?? departed) == departed && !_roster.IsConnected(own.Donor)) EndIncompleteTransfer();
+    }
+
+    /// <summary>A change of the list ends a transfer only if it lists the newcomer or drops the donor.</summary>
+    private void EndNeedlessTransfers(ReplicaRecord record)
+    {
+        _outgoing.RemoveAll(transfer => record.Lists(transfer.Id.Newcomer) || !record.Lists(Self.Id));
+        if (_incoming is not { } own) return;
+        if (record.Lists(Self.Id) || record.Epoch.Generation != own.Epoch.Generation) _incoming = null;
+        else if (!record.Lists(own.Donor)) EndIncompleteTransfer();
+    }
+
+    private void EndIncompleteTransfer()
+    {
+        if (_incoming is { IsComplete: false }) _incoming = null;
     }
 
     // A transfer to a late newcomer continues: its window bounds the cost, and a long garbage collection must not restart it.
@@ -119,7 +219,7 @@ internal sealed partial class ReplicaCore
     {
         _reloadDelayRounds = Math.Max(0, _reloadDelayRounds - 1);
         if (_incoming is not { IsComplete: false, Unread.Count: 0 } waiting) return;
-        if (++waiting.IdleRounds > (waiting.Offer is null ? ReplicaLimits.LateRounds : ReplicaLimits.IdleTransferRounds)) StopFollowing();
+        if (++waiting.IdleRounds > (waiting.Offer is null ? ReplicaLimits.LateRounds : ReplicaLimits.IdleTransferRounds)) _incoming = null;
     }
 
     private OutgoingTransfer? FindOutgoing(TransferId id) => _outgoing.Find(transfer => transfer.Id == id);

@@ -1,18 +1,21 @@
 namespace Membership.Client.Replicas;
 
-/// <summary>One replica's protocol, without I/O. The rules R1 to R10 are in docs/internals/protocol/replicated-state.md.</summary>
+/// <summary>One replica's protocol, without I/O. The rules R1 to R12 are in docs/internals/protocol/replicated-state.md.</summary>
 /// <remarks>
 /// Single-threaded. Call <see cref="Flush"/> after each input or run of inputs. This file orders and commits writes; the other two
 /// change the epoch and transfer the state. An exception from an input ends the replica.
 /// </remarks>
-internal sealed partial class ReplicaCore(ReplicaEntry self, TimeSpan? abandonAfter, IReplicaEffects effects)
+internal sealed partial class ReplicaCore(ReplicaEntry self, ReplicaPolicy policy, IReplicaEffects effects)
 {
     private readonly ReplicaRoster _roster = new();
+    private readonly BatchHistory _history = new(policy.HistoryBytes);
+    private readonly LagMonitor _lag = new(self.Id);
     private ReplicaLog _log = new(new LogTail(ReplicaRecord.None, 0, []));
     private ExceptionLedger _exceptions = new(new ExceptionReport(0, 0, 0, []));
     private bool _isConnected;
     private bool _isQuorate;
     private bool _isFollowing;
+    private bool _awaitsLeases;
 
     // With one message in flight, writes and confirmations are batched, and a failed send leaves no gap in a writer's order.
     private bool _isProgressInFlight;
@@ -26,6 +29,9 @@ internal sealed partial class ReplicaCore(ReplicaEntry self, TimeSpan? abandonAf
     /// <summary>This replica. Its process may be replaced until it has joined the group.</summary>
     public ReplicaEntry Self { get; set; } = self;
 
+    /// <summary>Why the last transfer to this replica failed, or an empty text.</summary>
+    public string Obstacle { get; set; } = "";
+
     public WriteQueue Writes { get; } = new(self.Id);
 
     /// <summary>The record of the epoch to which this replica's copy belongs.</summary>
@@ -34,7 +40,10 @@ internal sealed partial class ReplicaCore(ReplicaEntry self, TimeSpan? abandonAf
     /// <summary>The numbers of batches that this replica has committed and that it holds.</summary>
     public (long Committed, long Held) Counts => (_log.Committed, _log.Count);
 
+    /// <summary>Whether this replica has ever had a copy of the state.</summary>
     public bool HasState => _log.Epoch != default;
+
+    public bool HasCopy => HasState && !_isReleased;
 
     public bool IsListed => Known.Lists(Self.Id) && _log.Record.Lists(Self.Id);
 
@@ -49,6 +58,7 @@ internal sealed partial class ReplicaCore(ReplicaEntry self, TimeSpan? abandonAf
         : Known.Lists(Self.Id) ? ReplicaPhase.Recovering
         : IsOrphaned && Awaited.Any() ? ReplicaPhase.AwaitingReplicas
         : Self.Format < Known.Format ? ReplicaPhase.Outdated
+        : Known.IsTooSlow(Self.Id) ? ReplicaPhase.TooSlow
         : Known.Replicas.Length == ReplicaLimits.ReplicasMax ? ReplicaPhase.TooManyReplicas
         : ReplicaPhase.Loading;
 
@@ -67,7 +77,7 @@ internal sealed partial class ReplicaCore(ReplicaEntry self, TimeSpan? abandonAf
             // A member that has not introduced itself may be a listed replica.
             var followed = _incoming is null ? _log.Record : _incoming.Offer?.Tail.Record;
             if (_roster.Remove(member) is not { } id || id == Self.Id || followed is null || followed.Lists(id)) StopFollowing();
-            else _outgoing.RemoveAll(transfer => transfer.Id.Newcomer == id);
+            EndTransfersWith(member);
         }
         foreach (var member in members.Where(member => member != own)) _roster.Add(member);
         SendHeartbeat(wantsAnswer: false);
@@ -81,7 +91,7 @@ internal sealed partial class ReplicaCore(ReplicaEntry self, TimeSpan? abandonAf
             case ReplicaMessage.Progress progress when _incoming is null: OnProgress(from, progress); break;
             case ReplicaMessage.Heartbeat heartbeat: OnHeartbeat(from, heartbeat); break;
             case ReplicaMessage.Begin begin: OnBegin(begin.Tail); break;
-            default: OnTransferMessage(from, message); break;
+            default: OnTransferMessage(sender, from, message); break;
         }
     }
 
@@ -89,8 +99,10 @@ internal sealed partial class ReplicaCore(ReplicaEntry self, TimeSpan? abandonAf
     {
         _isConnected = _isRoundInFlight = false;
         _roster.Clear();
+        _outgoing.Clear();
         OnPaused();
         StopFollowing();
+        EndIncompleteTransfer();
     }
 
     public void OnSendFailed()
@@ -98,6 +110,8 @@ internal sealed partial class ReplicaCore(ReplicaEntry self, TimeSpan? abandonAf
         _isRoundInFlight = false;
         _isWaitingForTick = true;
         StopFollowing();
+        EndIncompleteTransfer();
+        while (_outgoing.Count > 0) Abort(_outgoing[0].Id);
     }
 
     public void OnQuorum(bool isQuorate)
@@ -112,10 +126,24 @@ internal sealed partial class ReplicaCore(ReplicaEntry self, TimeSpan? abandonAf
     /// <summary>Notes that this replica was out of touch. The others may have been too, and get time to return (R8).</summary>
     public void OnPaused() => (_graceRounds, _orphanedRounds, _version) = (ReplicaLimits.GraceRounds, 0, null);
 
+    /// <summary>Takes a record that was read for a lease. Returns whether it grants one (F2).</summary>
+    public bool GrantsLease(ReplicaRecord record) => HasCopy && record.Lists(Self.Id) && record.Epoch.Generation == _log.Epoch.Generation;
+
+    public void OnLeasesExpired(ReplicaEpoch epoch) => _awaitsLeases &= epoch != _log.Epoch;
+
+    /// <summary>Ends the replica. Call this before it is removed from the record, and no other input afterwards.</summary>
+    public void Stop(MembershipReason reason, string cause)
+    {
+        policy.Reads?.OnEnded();
+        Writes.FailSent(reason, cause);
+        Writes.FailUnsent(reason, cause);
+    }
+
     /// <summary>Call this every <see cref="ReplicaLimits.Tick"/>. A replica with nothing to wait for sends nothing.</summary>
     public void OnTick()
     {
-        bool isStalled = AwaitsConfirmation && _log.Committed == _committedAtTick;
+        bool isHeldUp = _lag.OnTick(_log, IsEstablished, _log.Committed - _committedAtTick);
+        bool isStalled = isHeldUp || (AwaitsConfirmation && _log.Committed == _committedAtTick);
         (_committedAtTick, _isWaitingForTick, _isReviewDue) = (_log.Committed, false, true);
         if (++_ticks % ReplicaLimits.TicksPerReading == 0) (_version, _log.RecentCount) = (null, _log.Count);
         if (!IsOnline || _isRoundInFlight) return;
@@ -126,17 +154,19 @@ internal sealed partial class ReplicaCore(ReplicaEntry self, TimeSpan? abandonAf
     /// <summary>Acts on the inputs since the last call, and sends the writes and the confirmation that are due.</summary>
     public void Flush()
     {
-        if (_isReviewDue) Review();
+        if (_isReviewDue || Writes.AwaitsExtension) Review();
+        SendMissedBatches();
         SendProgress();
     }
 
     /// <summary>The part of <see cref="Flush"/> that a new write needs.</summary>
     public void SendProgress()
     {
-        if (_isProgressInFlight || !MayConfirm) return;
+        if (_isProgressInFlight || !MayConfirm || _awaitsLeases) return;
         var batch = IsEstablished && _log.HasEnoughReplicas ? Writes.TakeNext() : null;
         if (batch is null && _log.GetConfirmed(Self.Id) == _log.Count && !_exceptions.HasNews) return;
         (_isProgressInFlight, _log.Promised) = (true, _log.Count);
+        _confirmedMax = Math.Max(_confirmedMax, _log.Count);
         effects.Multicast(new ReplicaMessage.Progress(_log.Epoch, _log.Count, _exceptions.TakeReport(), batch));
     }
 
@@ -144,9 +174,14 @@ internal sealed partial class ReplicaCore(ReplicaEntry self, TimeSpan? abandonAf
     {
         if (!_isFollowing || progress.Epoch != _log.Epoch) return;
         if (from == Self.Id) _isProgressInFlight = false;
-        if (progress.Writes is { } batch) _log.Append(batch);
+        if (progress.Writes is { } batch)
+        {
+            _log.Append(batch);
+            policy.Reads?.OnAppended(batch, _log.Count);
+        }
         bool isFromNewcomer = !_log.Record.Lists(from);
         _isReviewDue |= isFromNewcomer;
+        if (isFromNewcomer) EndTransfersTo(from);
         if (isFromNewcomer && progress.Count >= _log.RecentCount) _log.Candidates.Add(from);
         _log.Confirm(from, progress.Count);
         if (_log.ConfirmedByAll is { } count && _log.HasEnoughReplicas) CommitThrough(count);
@@ -154,6 +189,7 @@ internal sealed partial class ReplicaCore(ReplicaEntry self, TimeSpan? abandonAf
         var divergence = _exceptions.Compare(from, progress.Exceptions);
         if (divergence == Divergence.None) _exceptions.ForgetAgreed(_log.Record.Replicas);
         else if (IsListed && (isFromNewcomer || divergence == Divergence.Other)) _isReviewDue |= _log.Diverged.Add(from);
+        policy.Reads?.OnApplied(_log.Committed, _exceptions.IsInDoubt);
     }
 
     private void OnHeartbeat(ReplicaId from, ReplicaMessage.Heartbeat heartbeat)
@@ -169,7 +205,8 @@ internal sealed partial class ReplicaCore(ReplicaEntry self, TimeSpan? abandonAf
         _isRoundInFlight = false;
         if (!IsOnline) return;
         _roster.OnRound();
-        _stalledRounds = AwaitsConfirmation ? _stalledRounds + 1 : 0;
+        _lag.OnRound();
+        _stalledRounds = AwaitsConfirmation && !_awaitsLeases ? _stalledRounds + 1 : 0;
         _orphanedRounds = IsOrphaned ? _orphanedRounds + 1 : 0;
         _formatRounds = IsListed && CanRaiseFormat ? _formatRounds + 1 : 0;
         _proposalRounds = NeedsEpoch ? _proposalRounds + 1 : 0;
@@ -186,30 +223,42 @@ internal sealed partial class ReplicaCore(ReplicaEntry self, TimeSpan? abandonAf
             var commands = new ReplicaDecoder(batch.Commands);
             for (int index = 0; !commands.IsAtEnd; index++) _exceptions.OnApplied(!effects.Apply(commands.Bytes(), own?[index]));
             _stalledRounds = 0;
+            _history.Add(batch, _outgoing);
         }
     }
 
-    private void Follow(LogTail tail, ExceptionReport exceptions)
+    private void Follow(LogTail tail, ExceptionReport exceptions, bool keepsLease)
     {
         var (former, generation) = (_log.Record, tail.Record.Epoch.Generation);
         bool replacesAnother = HasState || (generation.Founder == Self.Id && generation.Number > 1);
         (_log, _exceptions) = (new ReplicaLog(tail), new ExceptionLedger(exceptions));
         (_isFollowing, _isProgressInFlight, _stalledRounds, _proposalRounds) = (true, false, 0, 0);
-        Writes.OnNewEpoch();
+        _awaitsLeases = tail.Record.AwaitsLeases && tail.Record.Lists(Self.Id);
+        if (_awaitsLeases) effects.AwaitLeases(_log.Epoch);
+        policy.Reads?.OnFollowing(tail, _exceptions.IsInDoubt, keepsLease);
+        _lag.OnFollowing(tail.Record);
+        Writes.OnNewEpoch(tail.Record.IsExtended);
         if (tail.Record.Format < former.Format) Writes.FailUnsent(MembershipReason.NotPossibleNow, "A new generation has an older format.");
-        if (generation != former.Epoch.Generation && replacesAnother) effects.StateLost(generation.Number);
+        if (generation == former.Epoch.Generation) return;
+        _confirmedMax = 0;
+        if (replacesAnother) effects.StateLost(generation.Number);
     }
 
-    /// <summary>Keeps the state and the tail, but adds nothing to them until a new epoch or a reload (R2).</summary>
+    /// <summary>Keeps the state and the tail, but adds nothing to them until a new epoch or a transfer (R2).</summary>
     private void StopFollowing()
     {
-        (_isFollowing, _incoming, _isReviewDue) = (false, null, true);
-        _outgoing.Clear();
+        (_isFollowing, _isReviewDue) = (false, true);
+
+        // The SDK of 0.2.0 ends its transfers here.
+        _outgoing.RemoveAll(static transfer => transfer.Id.Newcomer.IsLegacy);
+        if (_incoming is { Donor.IsLegacy: true }) _incoming = null;
+        _incoming?.EndBacklog();
     }
 
     private void SendHeartbeat(bool wantsAnswer)
     {
         _owesAnswer = false;
-        effects.Multicast(new ReplicaMessage.Heartbeat(Self, wantsAnswer, Known.Epoch, Age, Gone));
+        effects.Multicast(
+            new ReplicaMessage.Heartbeat(Self, wantsAnswer, Known.Epoch, Age, Gone) { UsedFormatMax = UsedFormatMax, Obstacle = Obstacle });
     }
 }

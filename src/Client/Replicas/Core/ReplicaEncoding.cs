@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Text;
 
 namespace Membership.Client.Replicas;
 
@@ -35,6 +36,8 @@ internal sealed class ReplicaEncoder(int capacity = 128)
         _buffer.Write(value);
         return this;
     }
+
+    public ReplicaEncoder Text(string value) => Bytes(Encoding.UTF8.GetBytes(value));
 
     public ReplicaEncoder List<T>(T[] items, Action<T, ReplicaEncoder> encode)
     {
@@ -75,6 +78,8 @@ internal ref struct ReplicaDecoder(ReadOnlySpan<byte> bytes)
         _rest = _rest[length..];
         return value;
     }
+
+    public string Text() => Encoding.UTF8.GetString(Bytes());
 
     public T[] List<T>(Item<T> decode)
     {

@@ -24,7 +24,10 @@ internal static class ReplicaLimits
     public const int UnreadChunksMax = 64;
     public const int ChunksPerAcknowledgement = 16;
 
-    /// <summary>The writes that a newcomer buffers while it loads, in addition to the size of the snapshot so far.</summary>
+    /// <summary>The committed batches that each replica keeps for others to catch up.</summary>
+    public const long HistoryBytes = 8 << 20;
+
+    /// <summary>The writes that a newcomer and its donor keep during a transfer, in addition to the size of the transfer so far.</summary>
     public const long BacklogBytesMax = 64 << 20;
     public const int LateRounds = 8;
     public const int GraceRounds = 20;
@@ -39,4 +42,10 @@ internal static class ReplicaLimits
     public const int TicksPerReading = 4;
 
     public static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(250);
+
+    /// <summary>The lease of a fresh read. All replicas of a cache must use the same value.</summary>
+    public static readonly TimeSpan ReadLease = TimeSpan.FromMilliseconds(500);
+
+    /// <summary>Outlasts a read lease on a clock that is up to 20 % slower.</summary>
+    public static readonly TimeSpan LeaseWait = ReadLease * 1.2;
 }

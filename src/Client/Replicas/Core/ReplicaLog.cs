@@ -15,6 +15,11 @@ internal sealed record LogTail(ReplicaRecord Record, long Committed, WriteBatch[
     public static LogTail Decode(ref ReplicaDecoder source) =>
         new(ReplicaRecord.Decode(ref source), source.Number(), source.List(WriteBatch.Decode));
 
+    /// <summary>The same tail for a replica that has committed at least as much.</summary>
+    public LogTail From(long committed) => new(Record, committed, Batches[(int)(committed - Committed)..]);
+
+    public LogTail WithAppendix(ref ReplicaDecoder source) => this with { Record = Record.WithAppendix(ref source) };
+
     public ReplicaEncoder Encode(ReplicaEncoder target) =>
         Record.Encode(target).Number(Committed).List(Batches, static (batch, list) => batch.Encode(list));
 }

@@ -3,6 +3,7 @@ using System.Diagnostics;
 namespace Membership.Client.Replicas;
 
 /// <summary>A message in the group of a replicated state.</summary>
+/// <remarks>Properties that are not parameters follow the message as the SDK of 0.2.0 knows it, which ignores them.</remarks>
 internal abstract record ReplicaMessage
 {
     private ReplicaMessage()
@@ -19,15 +20,16 @@ internal abstract record ReplicaMessage
         var (kind, from) = ((Kind)source.Number(), ReplicaId.Decode(ref source));
         return (from, kind switch
         {
-            Kind.Heartbeat => new Heartbeat(
-                ReplicaEntry.Decode(ref source), source.Flag(), ReplicaEpoch.Decode(ref source),
-                (source.Number(), source.Number(), source.Number()), source.List(ReplicaId.Decode)),
+            Kind.Heartbeat => DecodeHeartbeat(ref source),
             Kind.Progress => new Progress(
                 ReplicaEpoch.Decode(ref source), source.Number(), ExceptionReport.Decode(ref source),
                 source.Flag() ? WriteBatch.Decode(ref source) : null),
-            Kind.Begin => new Begin(LogTail.Decode(ref source)),
-            Kind.Ask => new Ask(source.Number(), ReplicaEpoch.Decode(ref source)),
-            Kind.Offer => new Offer(TransferId.Decode(ref source), LogTail.Decode(ref source), ExceptionReport.Decode(ref source)),
+            Kind.Begin => new Begin(LogTail.Decode(ref source).WithAppendix(ref source)),
+            Kind.Ask => new Ask(source.Number(), ReplicaEpoch.Decode(ref source))
+            {
+                Committed = source.IsAtEnd ? null : source.Number(),
+            },
+            Kind.Offer => DecodeOffer(ref source),
             Kind.Chunk => DecodeChunk(ref source, self),
             Kind.ChunksRead => new ChunksRead(source.Number(), source.Number()),
             Kind.Abort => new Abort(TransferId.Decode(ref source)),
@@ -41,11 +43,12 @@ internal abstract record ReplicaMessage
         {
             Heartbeat beat => beat.Known.Encode(beat.Sender.Encode(Start(Kind.Heartbeat)).Flag(beat.WantsAnswer))
                 .Number(beat.Age.Generation).Number(beat.Age.Epoch).Number(beat.Age.Count)
-                .List(beat.Gone, static (id, list) => list.Number(id.Value)),
+                .List(beat.Gone, static (id, list) => list.Number(id.Value)).Number(beat.UsedFormatMax).Text(beat.Obstacle),
             Progress progress => EncodeProgress(progress, Start(Kind.Progress)),
-            Begin begin => begin.Tail.Encode(Start(Kind.Begin)),
+            Begin begin => begin.Tail.Record.EncodeAppendix(begin.Tail.Encode(Start(Kind.Begin))),
+            Ask { Committed: { } count } ask => ask.Epoch.Encode(Start(Kind.Ask).Number(ask.Number)).Number(count),
             Ask ask => ask.Epoch.Encode(Start(Kind.Ask).Number(ask.Number)),
-            Offer offer => offer.Exceptions.Encode(offer.Tail.Encode(offer.Transfer.Encode(Start(Kind.Offer)))),
+            Offer offer => EncodeOffer(offer, Start(Kind.Offer)),
             Chunk chunk => chunk.Transfer.Encode(Start(Kind.Chunk)).Number(chunk.Index).Bytes(chunk.Data.Span),
             ChunksRead read => Start(Kind.ChunksRead).Number(read.Number).Number(read.Count),
             Abort abort => abort.Transfer.Encode(Start(Kind.Abort)),
@@ -61,6 +64,27 @@ internal abstract record ReplicaMessage
         return progress.Writes?.Encode(target) ?? target;
     }
 
+    private static ReplicaEncoder EncodeOffer(Offer offer, ReplicaEncoder target)
+    {
+        offer.Exceptions.Encode(offer.Tail.Encode(offer.Transfer.Encode(target)));
+        return offer.Tail.Record.EncodeAppendix(target).Flag(offer.IsFromLog).Flag(offer.IsEstablished).Text(offer.StateType);
+    }
+
+    private static Heartbeat DecodeHeartbeat(ref ReplicaDecoder source)
+    {
+        var beat = new Heartbeat(
+            ReplicaEntry.Decode(ref source), source.Flag(), ReplicaEpoch.Decode(ref source),
+            (source.Number(), source.Number(), source.Number()), source.List(ReplicaId.Decode));
+        return source.IsAtEnd ? beat : beat with { UsedFormatMax = (int)source.Number(), Obstacle = source.Text() };
+    }
+
+    private static Offer DecodeOffer(ref ReplicaDecoder source)
+    {
+        var (id, tail, exceptions) = (TransferId.Decode(ref source), LogTail.Decode(ref source), ExceptionReport.Decode(ref source));
+        var offer = new Offer(id, tail.WithAppendix(ref source), exceptions);
+        return source.IsAtEnd ? offer : offer with { IsFromLog = source.Flag(), IsEstablished = source.Flag(), StateType = source.Text() };
+    }
+
     private static Chunk DecodeChunk(ref ReplicaDecoder source, ReplicaId self)
     {
         var transfer = TransferId.Decode(ref source);
@@ -73,7 +97,14 @@ internal abstract record ReplicaMessage
     /// <param name="Gone">The replicas of that record whose exit the sender has proved, or which it has abandoned.</param>
     public sealed record Heartbeat(
         ReplicaEntry Sender, bool WantsAnswer, ReplicaEpoch Known, (long Generation, long Epoch, long Count) Age, ReplicaId[] Gone)
-        : ReplicaMessage;
+        : ReplicaMessage
+    {
+        /// <summary>The highest format to which the sender lets the state rise.</summary>
+        public int UsedFormatMax { get; init; } = Sender.Format;
+
+        /// <summary>Why the sender's last transfer failed, for <c>mbr state</c>. Empty if none did.</summary>
+        public string Obstacle { get; init; } = "";
+    }
 
     /// <summary>Confirms that the sender holds so many batches, and may add one.</summary>
     public sealed record Progress(ReplicaEpoch Epoch, long Count, ExceptionReport Exceptions, WriteBatch? Writes) : ReplicaMessage;
@@ -82,12 +113,26 @@ internal abstract record ReplicaMessage
     public sealed record Begin(LogTail Tail) : ReplicaMessage;
 
     /// <summary>Requests the state as of this message.</summary>
-    public sealed record Ask(long Number, ReplicaEpoch Epoch) : ReplicaMessage;
+    public sealed record Ask(long Number, ReplicaEpoch Epoch) : ReplicaMessage
+    {
+        /// <summary>The committed batches of the sender's copy, if it has a sound one of this generation.</summary>
+        public long? Committed { get; init; }
+    }
 
-    /// <summary>Precedes the chunks of a snapshot.</summary>
-    public sealed record Offer(TransferId Transfer, LogTail Tail, ExceptionReport Exceptions) : ReplicaMessage;
+    /// <summary>Precedes the chunks of a transfer.</summary>
+    public sealed record Offer(TransferId Transfer, LogTail Tail, ExceptionReport Exceptions) : ReplicaMessage
+    {
+        /// <summary>Whether the chunks hold the batches that the newcomer has missed, instead of a snapshot.</summary>
+        public bool IsFromLog { get; init; }
 
-    /// <summary>A part of a snapshot. An empty one is the last.</summary>
+        /// <summary>Whether all listed replicas have begun the offered epoch.</summary>
+        public bool IsEstablished { get; init; }
+
+        /// <summary>The name of the class that has saved the snapshot. Empty if it is unknown.</summary>
+        public string StateType { get; init; } = "";
+    }
+
+    /// <summary>A part of a transfer. An empty one is the last.</summary>
     public sealed record Chunk(TransferId Transfer, long Index, ReadOnlyMemory<byte> Data) : ReplicaMessage;
 
     /// <summary>Opens the window of the sender's transfer.</summary>

@@ -6,6 +6,9 @@ namespace Membership.Client.Replicas;
 /// <summary>The random identity of a replica, which lasts as long as its copy of the state.</summary>
 internal readonly record struct ReplicaId(long Value)
 {
+    /// <summary>Whether the replica runs the SDK of 0.2.0, which never sets the sign bit. That bit survives in its records.</summary>
+    public bool IsLegacy => Value >= 0;
+
     public static ReplicaId Decode(ref ReplicaDecoder source) => new(source.Number());
 
     public override string ToString() => Value.ToString("x16", CultureInfo.InvariantCulture);
@@ -45,7 +48,7 @@ internal sealed record ReplicaEntry(ReplicaId Id, int Format, int Minimum, Repli
     public static ReplicaEntry Decode(ref ReplicaDecoder source) => new(
         ReplicaId.Decode(ref source), (int)source.Number(), (int)source.Number(),
         new ReplicaProcess(
-            Encoding.ASCII.GetString(source.Bytes()), (int)source.Number(), source.Number(), source.Number(), source.Number(),
+            source.Text(), (int)source.Number(), source.Number(), source.Number(), source.Number(),
             source.Number()));
 
     public ReplicaEncoder Encode(ReplicaEncoder target) => target
@@ -53,27 +56,84 @@ internal sealed record ReplicaEntry(ReplicaId Id, int Format, int Minimum, Repli
         .Number(Process.StartTicks).Number(Process.Machine).Number(Process.Boot).Number(Process.Namespace);
 }
 
+/// <summary>A replica that was dropped for its slowness, and the rounds for which it is then kept off the list (R11).</summary>
+internal readonly record struct Laggard(ReplicaId Id, int DelayRounds)
+{
+    public static Laggard Decode(ref ReplicaDecoder source) => new(ReplicaId.Decode(ref source), (int)source.Number());
+}
+
 /// <summary>The content of a state's checkpoint: the latest epoch, its format, and the replicas that hold every committed write.</summary>
+/// <remarks>The other properties form an appendix at the end of a checkpoint or message. The SDK of 0.2.0 skips and forgets it.</remarks>
 internal sealed record ReplicaRecord(ReplicaEpoch Epoch, int Format, ReplicaEntry[] Replicas)
 {
+    /// <summary>So many fit into a checkpoint beside the longest list.</summary>
+    public const int LaggardsMax = 4;
     private const int Layout = 1;
+
+    /// <summary>Stands for the format of an extended state, so that the SDK of 0.2.0 refuses to join.</summary>
+    private const int ExtendedFormat = int.MaxValue;
 
     public static readonly ReplicaRecord None = new(default, 0, []);
 
+    /// <summary>The replicas that were dropped when fewer than two remained. They confirm nothing, but R7 waits for them.</summary>
+    public ReplicaEntry[] Reserves { get; init; } = [];
+
+    public Laggard[] Laggards { get; init; } = [];
+
+    /// <summary>Whether the state may contain commands that the SDK of 0.2.0 does not know (R12).</summary>
+    public bool IsExtended { get; init; }
+
+    /// <summary>Whether an unlisted replica may still have a read lease when this epoch begins (F3).</summary>
+    public bool AwaitsLeases { get; init; }
+
     public int Minimum => Replicas.Length == 0 ? 1 : Replicas.Max(static replica => replica.Minimum);
 
-    /// <summary>Parses a checkpoint. One that may have missed a write lists no replica (R7).</summary>
-    public static ReplicaRecord From(Checkpoint? checkpoint)
+    /// <summary>The listed replicas and the reserves.</summary>
+    public IEnumerable<ReplicaEntry> Holders => Replicas.Concat(Reserves);
+
+    /// <summary>Parses the value of a checkpoint. One that may have missed a write names no replica (R7).</summary>
+    public static ReplicaRecord Parse(ReadOnlySpan<byte> value, bool mayBeStale)
     {
-        if (checkpoint is null) return None;
-        var source = new ReplicaDecoder(checkpoint.Value.Span);
-        var record = Decode(ref source);
-        return checkpoint.MayBeStale ? record.Emptied() : record;
+        var source = new ReplicaDecoder(value);
+        var record = Decode(ref source).WithAppendix(ref source);
+        return mayBeStale ? record.Emptied() : record;
+    }
+
+    /// <summary>Like <see cref="Parse"/>, but returns null if the value is not a record.</summary>
+    public static ReplicaRecord? TryParse(ReadOnlySpan<byte> value, bool mayBeStale)
+    {
+        try
+        {
+            return Parse(value, mayBeStale);
+        }
+        catch (InvalidDataException)
+        {
+            return null;
+        }
     }
 
     public static ReplicaRecord Decode(ref ReplicaDecoder source) => source.Number() == Layout
         ? new(ReplicaEpoch.Decode(ref source), (int)source.Number(), source.List(ReplicaEntry.Decode))
         : throw new InvalidDataException("the list of replicas has an unknown layout");
+
+    /// <summary>Completes the result of <see cref="Decode"/>. The zeros that pad a checkpoint read as no appendix.</summary>
+    public ReplicaRecord WithAppendix(ref ReplicaDecoder source)
+    {
+        if (source.IsAtEnd || source.Number() is not (> 0 and var format))
+        {
+            return Format != ExtendedFormat
+                ? this
+                : this with { IsExtended = true, Format = Replicas.Length == 0 ? 1 : Replicas.Min(static replica => replica.Format) };
+        }
+        return this with
+        {
+            IsExtended = Format == ExtendedFormat,
+            Format = (int)format,
+            AwaitsLeases = source.Flag(),
+            Reserves = source.List(ReplicaEntry.Decode),
+            Laggards = source.List(Laggard.Decode),
+        };
+    }
 
     public bool Lists(ReplicaId id)
     {
@@ -84,13 +144,34 @@ internal sealed record ReplicaRecord(ReplicaEpoch Epoch, int Format, ReplicaEntr
         return false;
     }
 
+    /// <summary>Returns the absent replicas that the state waits for, as an observer of the group sees it.</summary>
+    public List<ReplicaEntry> FindAwaited(Func<ReplicaEntry, bool> isConnected) =>
+        [.. (Holders.Any(isConnected) ? Replicas : Holders).Where(replica => !isConnected(replica))];
+
+    /// <summary>Whether a replica is kept off the list for its slowness.</summary>
+    public bool IsTooSlow(ReplicaId id) => !Lists(id) && Laggards.Any(laggard => laggard.Id == id && laggard.DelayRounds > 0);
+
     /// <summary>Removes a replica that has left for good. Its departure from the group ends the epoch.</summary>
-    public ReplicaRecord Without(ReplicaId id) => this with { Replicas = [.. Replicas.Where(replica => replica.Id != id)] };
+    public ReplicaRecord Without(ReplicaId id) => this with
+    {
+        Replicas = [.. Replicas.Where(replica => replica.Id != id)],
+        Reserves = [.. Reserves.Where(replica => replica.Id != id)],
+    };
 
-    public ReplicaRecord Emptied() => new(Epoch with { Number = Epoch.Number + 1 }, Format, []);
+    public ReplicaRecord Emptied() => new(Epoch with { Number = Epoch.Number + 1 }, Format, []) { IsExtended = IsExtended };
 
-    public ReplicaEncoder Encode(ReplicaEncoder target) =>
-        Epoch.Encode(target.Number(Layout)).Number(Format).List(Replicas, static (replica, list) => replica.Encode(list));
+    public ReplicaEncoder Encode(ReplicaEncoder target) => Epoch.Encode(target.Number(Layout))
+        .Number(IsExtended ? ExtendedFormat : Format).List(Replicas, static (replica, list) => replica.Encode(list));
 
-    public ReadOnlyMemory<byte> ToBytes() => Encode(new ReplicaEncoder()).Written;
+    public ReplicaEncoder EncodeAppendix(ReplicaEncoder target) => target
+        .Number(Format).Flag(AwaitsLeases).List(Reserves, static (replica, list) => replica.Encode(list))
+        .List(Laggards, static (laggard, list) => list.Number(laggard.Id.Value).Number(laggard.DelayRounds));
+
+    public byte[] ToBytes(int paddedTo = 0)
+    {
+        var encoded = EncodeAppendix(Encode(new ReplicaEncoder())).Written;
+        var bytes = new byte[Math.Max(paddedTo, encoded.Length)];
+        encoded.CopyTo(bytes);
+        return bytes;
+    }
 }

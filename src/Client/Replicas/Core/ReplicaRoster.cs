@@ -14,6 +14,9 @@ internal sealed class ReplicaRoster
 
     public bool IsResponsive(ReplicaId id) => Responsive.Any(heartbeat => heartbeat.Sender.Id == id);
 
+    /// <summary>Whether a replica is in the group, even if it is late.</summary>
+    public bool IsConnected(ReplicaId id) => _peers.Values.Any(peer => peer.Heartbeat?.Sender.Id == id);
+
     public void Add(Member member) => _peers.TryAdd(member, new Peer());
 
     /// <summary>Removes a member. Returns its replica, or null if it has not introduced itself.</summary>

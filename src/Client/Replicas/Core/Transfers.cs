@@ -8,11 +8,20 @@ internal readonly record struct TransferId(ReplicaId Newcomer, long Number)
     public ReplicaEncoder Encode(ReplicaEncoder target) => target.Number(Newcomer.Value).Number(Number);
 }
 
-/// <summary>A snapshot on its way from this replica. The counts are in chunks.</summary>
-internal sealed class OutgoingTransfer(TransferId id)
+/// <summary>A snapshot or missed batches on their way from this replica. It lasts until the newcomer follows.</summary>
+/// <param name="committed">The committed batches that the newcomer has after the transfer.</param>
+internal sealed class OutgoingTransfer(TransferId id, Member newcomer, long committed)
 {
     public TransferId Id => id;
 
+    public Member Newcomer => newcomer;
+
+    public long Committed => committed;
+
+    /// <summary>The missed batches that are still to be sent. Null for a snapshot, and after the last chunk.</summary>
+    public Queue<WriteBatch>? Missed { get; set; }
+
+    /// <summary>This count and the following are in chunks.</summary>
     public long Sent { get; set; }
 
     public long Delivered { get; set; }
@@ -20,8 +29,9 @@ internal sealed class OutgoingTransfer(TransferId id)
     public long Read { get; set; }
 }
 
-/// <summary>A snapshot on its way to this replica, and the writes and confirmations that follow it.</summary>
-internal sealed class IncomingTransfer(TransferId id, ReplicaEpoch epoch)
+/// <summary>A snapshot or missed batches on their way to this replica, and the writes and confirmations that follow them.</summary>
+/// <param name="epoch">The epoch that was asked for. The offer may be of a later one.</param>
+internal sealed class IncomingTransfer(TransferId id, ReplicaEpoch epoch, ReplicaId expectedDonor)
 {
     private const int MessageOverheadBytes = 128;
 
@@ -30,6 +40,10 @@ internal sealed class IncomingTransfer(TransferId id, ReplicaEpoch epoch)
     public TransferId Id => id;
 
     public ReplicaEpoch Epoch => epoch;
+
+    public ReplicaId Donor { get; set; } = expectedDonor;
+
+    public Member? DonorMember { get; set; }
 
     /// <summary>Whether the request has been delivered. The snapshot is of that point in the total order.</summary>
     public bool IsAsked { get; set; }
@@ -47,8 +61,16 @@ internal sealed class IncomingTransfer(TransferId id, ReplicaEpoch epoch)
 
     public List<(ReplicaId From, ReplicaMessage.Progress Progress)> Backlog { get; } = [];
 
+    public List<WriteBatch> Missed { get; } = [];
+
+    /// <summary>Whether later messages may have a gap (R2). The transfer then yields an old copy, which catches up by another.</summary>
+    public bool HasBacklogEnded { get; private set; }
+
+    public void EndBacklog() => HasBacklogEnded = true;
+
     public bool TryBuffer(ReplicaId from, ReplicaMessage.Progress progress)
     {
+        if (HasBacklogEnded) return true;
         Backlog.Add((from, progress));
         _backlogBytes += MessageOverheadBytes + (progress.Writes?.Commands.Length ?? 0)
             + (progress.Exceptions.Thrown.Length * sizeof(long));

@@ -6,6 +6,9 @@ internal interface IReplicaWrite
     /// <summary>The command. An empty one is ordered like the others, and changes nothing.</summary>
     byte[] Command { get; }
 
+    /// <summary>Whether the SDK of 0.2.0 does not know the command (R12).</summary>
+    bool IsExtended { get; }
+
     /// <summary>Whether the caller has stopped waiting.</summary>
     bool IsAbandoned { get; }
 
@@ -27,6 +30,11 @@ internal sealed class WriteQueue(ReplicaId self)
     private int _sentInEpoch;
     private long _lastNumber;
 
+    /// <summary>Whether extended writes may be sent. Until then, the first one holds back all later writes.</summary>
+    public bool AllowsExtended { get; private set; }
+
+    public bool AwaitsExtension => !AllowsExtended && _unsent.TryPeek(out var next) && next is { IsExtended: true, IsAbandoned: false };
+
     public bool TryAdd(IReplicaWrite write)
     {
         if (_unsentBytes + (_unsent.Count * (long)QueuedWriteOverheadBytes) >= ReplicaLimits.QueuedBytesMax) return false;
@@ -38,7 +46,9 @@ internal sealed class WriteQueue(ReplicaId self)
     /// <summary>Returns the next batch to send. Call it once the epoch's initial tail is committed: the rest is missing (R6).</summary>
     public WriteBatch? TakeNext() => _sentInEpoch < _batches.Count || TryAddBatch() ? _batches[_sentInEpoch++].Batch : null;
 
-    public void OnNewEpoch() => _sentInEpoch = 0;
+    public void OnNewEpoch(bool allowsExtended) => (_sentInEpoch, AllowsExtended) = (0, allowsExtended);
+
+    public void RefuseExtension(string cause) => Dequeue().Fail(ReplicatedWriteException.NotApplied(MembershipReason.Unsupported, cause));
 
     /// <summary>Returns the writes of a committed batch, or null if this replica does not wait for it.</summary>
     public List<IReplicaWrite>? OnCommitted(WriteBatch batch)
@@ -80,7 +90,7 @@ internal sealed class WriteQueue(ReplicaId self)
         int room = Math.Min(ReplicaLimits.BatchBytesMax, ReplicaLimits.UncommittedBytesMax - _batchBytes - BatchHeaderBytesMax);
         var writes = new List<IReplicaWrite>();
         _encoder.Clear();
-        while (_unsent.TryPeek(out var next) && _encoder.Written.Length + LengthBytesMax + next.Command.Length <= room)
+        while (_unsent.TryPeek(out var next) && _encoder.Written.Length + LengthBytesMax + next.Command.Length <= room && !AwaitsExtension)
         {
             if (Dequeue().IsAbandoned) continue;
             _encoder.Bytes(next.Command);

@@ -18,7 +18,7 @@ internal static class ReplicaLists
     {
         try
         {
-            return ReplicaRecord.From(checkpoint);
+            return ReplicaCheckpoint.Parse(checkpoint);
         }
         catch (InvalidDataException)
         {

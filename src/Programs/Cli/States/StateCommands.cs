@@ -17,12 +17,17 @@ internal static class StateCommands
     private static Command CreateList(CliHost host) =>
         new Command("list", "List the replicated states, and what they wait for.").WithClient(host, async (context, _, daemon, token) =>
         {
-            var checkpoints = (await daemon.Checkpoints.ListAsync(ReplicaNames.Prefix, token)).ToDictionary(static each => each.Name);
-            var groups = (await daemon.GetGroupsAsync(token)).Keys
-                .Where(static name => name.StartsWith(ReplicaNames.Prefix, StringComparison.Ordinal));
+            var checkpoints = (await daemon.Checkpoints.ListAsync(ReplicaNames.Prefix, token))
+                .Concat(await daemon.Checkpoints.ListAsync(ReplicaNames.CachePrefix, token)).ToDictionary(static each => each.Name);
+            var groups = (await daemon.GetGroupsAsync(token)).Keys.Where(ReplicaNames.IsReserved);
             var states = new List<ReplicatedStateJson>();
             foreach (var name in checkpoints.Keys.Union(groups).Order(StringComparer.Ordinal))
-                states.Add(await DescribeAsync(daemon, name[ReplicaNames.Prefix.Length..], checkpoints.GetValueOrDefault(name), token));
+            {
+                var record = ReplicaLists.TryParse(checkpoints.GetValueOrDefault(name));
+                var state = await DescribeAsync(daemon, name, record ?? ReplicaRecord.None, [], token);
+                states.Add(record is null ? state with { Waits = [$"Checkpoint {name} is not a list of replicas."] } : state);
+            }
+
             context.WriteResult(() => new ReplicatedStateListJson(states), () => DrawList(states, host.Terminal));
         });
 
@@ -32,7 +37,14 @@ internal static class StateCommands
         return new Command("show", "Show the replicas of a state, and what they wait for. Exits 4 if it does not exist.") { name }
             .WithClient(host, async (context, parse, daemon, cancellationToken) =>
             {
-                var (state, _) = await RequireAsync(daemon, parse.GetRequiredValue(name), cancellationToken);
+                var fullName = ReplicaNames.GetFullName(parse.GetRequiredValue(name));
+                var (state, checkpoint) = await RequireAsync(daemon, fullName, cancellationToken);
+                if (state.Replicas.Any(static replica => replica is { Listed: false, Connected: true }))
+                {
+                    var obstacles = await TransferObstacles.ListenAsync(daemon, fullName, cancellationToken);
+                    state = await DescribeAsync(daemon, fullName, Parse(checkpoint), obstacles, cancellationToken);
+                }
+
                 context.WriteResult(() => state, () => DrawReplicas(state, host.Terminal));
             });
     }
@@ -46,48 +58,50 @@ internal static class StateCommands
             + "present starts a new generation.") { name, yes }
             .WithClient(host, async (context, parse, daemon, cancellationToken) =>
             {
-                var (state, checkpoint) = await RequireAsync(daemon, parse.GetRequiredValue(name), cancellationToken);
+                var fullName = ReplicaNames.GetFullName(parse.GetRequiredValue(name));
+                var (state, checkpoint) = await RequireAsync(daemon, fullName, cancellationToken);
                 if (state.Replicas.FirstOrDefault(static replica => replica is { Listed: true, Connected: true }) is { } live)
                     throw new CliException(ErrorCatalogue.StateInUse, ("name", state.Name), ("process", $"{live.Pid} on {live.Host}"));
                 var record = Parse(checkpoint);
-                if (checkpoint is not null && record.Replicas.Length > 0)
+                if (checkpoint is not null && record.Holders.Any())
                 {
                     if (!parse.GetValue(yes))
                         await Prompt.RequireConfirmationAsync(context, $"Give up the data of state {state.Name}?", cancellationToken);
 
                     // A replica that has returned in the meantime has changed the version.
                     await daemon.Checkpoints.PutAsync(
-                        checkpoint.Name, record.Emptied().ToBytes(), checkpoint.Version, 0, cancellationToken);
+                        checkpoint.Name, record.Emptied().ToBytes(checkpoint.Value.Length), checkpoint.Version, 0, cancellationToken);
                 }
 
                 context.WriteResult(
-                    () => new ReplicatedStateResetJson(state.Name, record.Replicas.Length),
+                    () => new ReplicatedStateResetJson(state.Name, record.Holders.Count()),
                     $"{state.Name} lists no replica now; the next one starts a new generation");
             });
     }
 
     private static Argument<string> CreateNameArgument()
     {
-        var name = new Argument<string>("NAME") { Description = "The name of the state." };
+        var name = new Argument<string>("NAME") { Description = "The name of the state, or @cache/NAME for a cache." };
         name.Validators.Add(static result => ServiceCommands.Validate(result, ReplicaNames.Check));
         return name;
     }
 
     private static async Task<(ReplicatedStateJson State, Checkpoint? Checkpoint)> RequireAsync(
-        MembershipClient daemon, string name, CancellationToken cancellationToken)
+        MembershipClient daemon, string fullName, CancellationToken cancellationToken)
     {
-        var checkpoint = await daemon.Checkpoints.GetAsync(ReplicaNames.Prefix + name, cancellationToken);
-        var state = await DescribeAsync(daemon, name, checkpoint, cancellationToken);
+        var checkpoint = await daemon.Checkpoints.GetAsync(fullName, cancellationToken);
+        var state = await DescribeAsync(daemon, fullName, Parse(checkpoint), [], cancellationToken);
         return checkpoint is null && state.Replicas.Count == 0
-            ? throw new CliException(ErrorCatalogue.NoSuchState, ("name", name))
+            ? throw new CliException(ErrorCatalogue.NoSuchState, ("name", state.Name))
             : (state, checkpoint);
     }
 
     private static async Task<ReplicatedStateJson> DescribeAsync(
-        MembershipClient daemon, string name, Checkpoint? checkpoint, CancellationToken cancellationToken)
+        MembershipClient daemon, string fullName, ReplicaRecord record, IEnumerable<string> obstacles, CancellationToken cancellationToken)
     {
-        var members = await daemon.GetMemberProcessesAsync(ReplicaNames.Prefix + name, cancellationToken);
-        return ReplicatedStateJson.From(name, Parse(checkpoint), [.. members.Values.OfType<ClientProcess>()]);
+        var members = await daemon.GetMemberProcessesAsync(fullName, cancellationToken);
+        var name = ReplicaNames.GetShortName(fullName);
+        return ReplicatedStateJson.From(name, record, [.. members.Values.OfType<ClientProcess>()], obstacles);
     }
 
     private static ReplicaRecord Parse(Checkpoint? checkpoint) =>
@@ -111,7 +125,8 @@ internal static class StateCommands
         var table = new Table("HOST", "PID", "LISTED", "CONNECTED");
         foreach (var replica in state.Replicas)
             table.AddRow(
-                Escape(replica.Host), new StyledSpan($"{replica.Pid}"), new StyledSpan(replica.Listed ? "yes" : "no"),
+                Escape(replica.Host), new StyledSpan($"{replica.Pid}"),
+                new StyledSpan(replica.Listed ? "yes" : replica.Reserve ? "reserve" : replica.TooSlow ? "too slow" : "no"),
                 new StyledSpan(replica.Connected ? "yes" : "no"));
         var screen = table.ToScreen(terminal);
         screen.AddLine(Escape($"{state.Name}: {state.Status}, generation {state.Generation}, format {state.Format}"));

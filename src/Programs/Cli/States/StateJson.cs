@@ -22,33 +22,49 @@ internal sealed record ReplicatedStateJson(
 {
     JsonTypeInfo IJsonDocument.TypeInfo => StatesJsonContext.Default.ReplicatedStateJson;
 
-    public static ReplicatedStateJson From(string name, ReplicaRecord record, IReadOnlyList<ClientProcess> members)
+    /// <param name="obstacles">Why the transfers to unlisted replicas have failed, in their own words.</param>
+    public static ReplicatedStateJson From(
+        string name, ReplicaRecord record, IReadOnlyList<ClientProcess> members, IEnumerable<string> obstacles)
     {
-        var absent = record.Replicas.Where(replica => members.All(member => member.Label != ReplicaNames.GetLabel(replica.Id))).ToList();
-        var unlisted = members.ExceptBy(record.Replicas.Select(static each => ReplicaNames.GetLabel(each.Id)), static each => each.Label)
-            .ToList();
-        var phase = record.Replicas.Length == 0 ? (members.Count == 0 ? ReplicaPhase.Stopped : ReplicaPhase.AwaitingCheckpoints)
-            : absent.Count == record.Replicas.Length ? ReplicaPhase.AwaitingReplicas
-            : record.Replicas.Length - absent.Count < record.Minimum ? ReplicaPhase.TooFewReplicas
-            : absent.Count > 0 ? ReplicaPhase.Recovering
+        var (present, awaited) = (record.Replicas.Count(IsConnected), record.FindAwaited(IsConnected));
+        var unlisted = members.ExceptBy(record.Holders.Select(static each => ReplicaNames.GetLabel(each.Id)), static each => each.Label);
+        List<StateReplicaJson> replicas =
+        [
+            .. record.Holders.Select(each => new StateReplicaJson(
+                each.Process.Host, each.Process.Id, record.Lists(each.Id), IsConnected(each), !record.Lists(each.Id), false)),
+            .. unlisted.Select(member => new StateReplicaJson(member.Host, member.ProcessId, false, true, false, IsTooSlow(member))),
+        ];
+        var phase = present == 0 && awaited.Count > 0 ? ReplicaPhase.AwaitingReplicas
+            : present == 0 ? (members.Count == 0 ? ReplicaPhase.Stopped : ReplicaPhase.AwaitingCheckpoints)
+            : present < record.Minimum ? ReplicaPhase.TooFewReplicas
+            : awaited.Count > 0 ? ReplicaPhase.Recovering
             : ReplicaPhase.Active;
         List<ReplicaPhase> waits = phase is ReplicaPhase.Active or ReplicaPhase.Stopped ? [] : [phase];
-        if (unlisted.Count > 0 && phase is ReplicaPhase.Active or ReplicaPhase.TooFewReplicas)
+        if (replicas.Any(static each => each is { Listed: false, Connected: true, TooSlow: false })
+            && phase is ReplicaPhase.Active or ReplicaPhase.TooFewReplicas)
             waits.Add(record.Replicas.Length == ReplicaLimits.ReplicasMax ? ReplicaPhase.TooManyReplicas : ReplicaPhase.Loading);
         return new ReplicatedStateJson(
-            name, ReplicaPhaseText.GetCode(phase), record.Epoch.Generation.Number, record.Format,
+            name, ReplicaPhaseText.GetCode(phase), record.Epoch.Generation.Number, record.Format, replicas,
             [
-                .. record.Replicas.Select(each => new StateReplicaJson(each.Process.Host, each.Process.Id, true, !absent.Contains(each))),
-                .. unlisted.Select(static member => new StateReplicaJson(member.Host, member.ProcessId, false, true)),
-            ],
-            waits.Select(wait => ReplicaPhaseText.Describe(name, wait, record, absent)));
+                .. waits.Select(wait => ReplicaPhaseText.Describe(name, wait, record, awaited)),
+                .. replicas.Where(static each => each.TooSlow)
+                    .Select(each => $"State {name} {ReplicaPhaseText.DescribeTooSlow($"process {each.Pid} on {each.Host}")}"),
+                .. obstacles,
+            ]);
+
+        bool IsConnected(ReplicaEntry replica) => members.Any(member => member.Label == ReplicaNames.GetLabel(replica.Id));
+
+        bool IsTooSlow(ClientProcess member) =>
+            record.Laggards.Any(laggard => record.IsTooSlow(laggard.Id) && ReplicaNames.GetLabel(laggard.Id) == member.Label);
     }
 }
 
 /// <summary>A process that holds a state or waits for it.</summary>
 /// <param name="Listed">Whether it is one of the replicas that hold every acknowledged write.</param>
-/// <param name="Connected">Whether it has a session with a daemon of this partition. A frozen process keeps its session.</param>
-internal sealed record StateReplicaJson(string Host, long Pid, bool Listed, bool Connected);
+/// <param name="Connected">Whether it has a session with a daemon of this partition. A frozen process loses it after its lease.</param>
+/// <param name="Reserve">Whether it was dropped when fewer than two remained, so that a new generation waits for its copy.</param>
+/// <param name="TooSlow">Whether it is kept off the list, because it held up the writes of the others.</param>
+internal sealed record StateReplicaJson(string Host, long Pid, bool Listed, bool Connected, bool Reserve, bool TooSlow);
 
 /// <summary>The output of <c>mbr state reset</c>, with the number of replicas that were given up.</summary>
 internal sealed record ReplicatedStateResetJson(string Name, int Abandoned) : IJsonDocument

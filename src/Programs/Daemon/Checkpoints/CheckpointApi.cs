@@ -31,6 +31,10 @@ internal sealed class CheckpointApi(RingHost ring, QuorumProtoMapper names, Time
         }
     }
 
+    /// <summary>Submits a request of the daemon itself.</summary>
+    public Task<CheckpointResult> RequestAsync(CheckpointRequest request, CancellationToken cancellationToken) =>
+        SubmitAsync(request, cancellationToken);
+
     protected override async Task<CheckpointResult> SubmitAsync(CheckpointRequest request, CancellationToken cancellationToken)
     {
         var command = new SubmitCommand(request);

@@ -1,3 +1,4 @@
+using Membership.Cpg;
 using Membership.Daemon.Ring;
 using Membership.Daemon.Streams;
 using Membership.Daemon.Streams.FastPath;
@@ -28,6 +29,9 @@ internal sealed record GroupClientDependencies(
 {
     /// <summary>Offers local clients a fast-path Unix socket in place of their gRPC stream. Null if the fast path is unavailable.</summary>
     public IFastPathProvider? FastPath { get; init; }
+
+    /// <summary>Called with the group, the client and the socket's peer before a join. Its result runs at the session's end.</summary>
+    public Func<string, ClientDescription, uint, Action?>? OnJoining { get; init; }
 
     /// <summary>The current time in CLOCK_MONOTONIC nanoseconds.</summary>
     public long MonotonicNowNs => Host.Clock.ToMonotonicNanoseconds(Host.Clock.Now);

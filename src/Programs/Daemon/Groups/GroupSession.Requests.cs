@@ -21,6 +21,7 @@ internal sealed partial class GroupSession
     public const int ClientNameBytesMax = 64;
 
     private ClientDescription? _description;   // set when the session is opened
+    private Action? _onEnded;
 
     /// <summary>
     /// The time within which a client must send OpenSession after starting the call. Without this limit, an idle call would occupy a
@@ -179,6 +180,7 @@ internal sealed partial class GroupSession
         else
         {
             GroupSubscription subscription;
+            if (_description is { } client) _onEnded += _services.OnJoining?.Invoke(join.Group, client, ClientPid);
             (status, subscription) = await _services.Host.InvokeAsync(loop => Join(loop, join), cancellationToken);
             if (status == GroupRequestStatus.Accepted) _subscriptionsByHandle[join.Handle] = subscription;
             else await RejectAsync(join.Handle, GroupRejection.GetErrorCode(status), GroupRejection.GetMessage(status), cancellationToken);

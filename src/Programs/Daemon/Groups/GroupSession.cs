@@ -153,7 +153,11 @@ internal sealed partial class GroupSession : IStallMonitoredStream, IDisposable
         }
     }
 
-    public void Dispose() => _fastPathOffer?.Dispose();
+    public void Dispose()
+    {
+        _fastPathOffer?.Dispose();
+        _onEnded?.Invoke();
+    }
 
     // Fills the next response. Returns true if it is the session's last response.
     private bool FillResponse()

@@ -267,4 +267,7 @@ internal static partial class Log
         "the ring thread has not responded for {AgeMs} ms, so no keep-alive is sent to the systemd watchdog. "
         + "Check for high load, swapping or an attached debugger")]
     public static partial void RingThreadUnresponsive(ILogger logger, long ageMs);
+
+    [LoggerMessage(EventId = 6090, Level = LogLevel.Information, Message = "{Process} has exited, so state {State} no longer waits for it")]
+    public static partial void ReplicaExited(ILogger logger, string process, string state);
 }

@@ -19,6 +19,7 @@ internal static class ProblemDetectors
         BalancerProblems.Detect,
         LockProblems.Detect,
         CheckpointProblems.Detect,
+        ReplicatedStateProblems.Detect,
         KeeperProblems.Detect,
         FenceProblems.Detect,
         FenceSetupProblems.Detect,

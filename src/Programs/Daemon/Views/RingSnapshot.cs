@@ -40,6 +40,8 @@ internal sealed record RingSnapshot(
     /// <summary>The state of the checkpoints, or null if the cluster uses none.</summary>
     public CheckpointStatus? Checkpoints { get; init; }
 
+    public IReadOnlyList<ReplicatedStateSnapshot> ReplicatedStates { get; init; } = [];
+
     /// <inheritdoc cref="RingThreadMailbox.CheckpointWriteError"/>
     public string? CheckpointWriteError { get; init; }
 
@@ -84,6 +86,7 @@ internal sealed record RingSnapshot(
             TimeSinceLastStall = metrics.GetTimeSinceLastStall(ring.Now),
             HasUnlistedLeases = ring.Node.Locks.HasCurrentTableInPrimaryView && ring.Node.Locks.UnlistedLeases.Any(),
             Checkpoints = ring.Node.Checkpoints.GetStatus(ring.Now),
+            ReplicatedStates = ReplicatedStateSnapshot.CaptureAll(ring.Node),
             CheckpointWriteError = ring.CheckpointWriteError,
             LastDisturbance = metrics.LastDisturbance,
             UnconfiguredNodes = ring.Transport?.UnconfiguredNodes ?? [],

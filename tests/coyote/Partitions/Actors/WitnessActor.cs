@@ -1,4 +1,6 @@
-using Membership.Daemon.Witness;
+extern alias daemon;
+
+using daemon::Membership.Daemon.Witness;
 using Membership.Witness;
 
 namespace Membership.Partitions.Actors;

@@ -15,9 +15,13 @@ internal sealed class ReplicaClient(NodeActor host)
     public const string Name = "@state/test";
     private const int IdsPerHost = 100;
 
+    /// <summary>A few batches, so that some replicas catch up from the log, and others need a snapshot.</summary>
+    private const int HistoryBytes = 600;
+
     private readonly Queue<Action<ModelReplica>> _answers = new();
     private ModelReplica? _replica;
     private RecordRequest? _request;
+    private Instant _renewAt;
     private GroupMember? _self;
     private uint _slot;
     private uint _lastSession = 1000;   // above those of the other clients
@@ -32,6 +36,8 @@ internal sealed class ReplicaClient(NodeActor host)
     public bool IsWriting => _replica is { Core.Phase: ReplicaPhase.Active } && _replica.Acknowledged > _earlierWrites;
 
     public Instant Deadline => _tickAt < _frozenUntil ? _frozenUntil : _tickAt;
+
+    private long Milliseconds => (long)(host.Now - default(Instant)).TotalMilliseconds;
 
     public void Kill()
     {
@@ -66,9 +72,9 @@ internal sealed class ReplicaClient(NodeActor host)
     public void Step(NodeDriver daemon, bool isFault)
     {
         if (isFault && !host.IsHealed) ChooseFault(daemon);
-        var replica = _replica ??= new ModelReplica(
-            new ReplicaEntry(new ReplicaId(((host.Host + 1) * IdsPerHost) + ++_processCount), 1, 1, new(host.Name, 0)), null, Report);
+        var replica = _replica ??= CreateReplica();
         if (host.IsHealed && !_isHealed) (_isHealed, _earlierWrites, _frozenUntil) = (true, replica.Acknowledged, host.Now);
+        if (isFault || _tickAt <= host.Now) replica.Reader?.Read((int)(Milliseconds % ModelReader.Keys));
         if (host.Now < _frozenUntil) return;
         if (_self is null) Join(daemon);
 
@@ -82,12 +88,30 @@ internal sealed class ReplicaClient(NodeActor host)
             if (replica.Outstanding < 3 && host.Choose(true, false, false)) replica.Write();
         }
 
+        if (replica.Reader is { } reader && _renewAt <= host.Now) RenewLease(daemon, reader);
         while (Exchange(daemon, replica)) continue;
         if ((replica.Core.Phase, replica.Core.Followed.Epoch.Number) is var after && after != before)
             host.Log($"has replica {replica.Id.Value} {after.Phase} in epoch {after.Number} with {replica.Applied.Count} writes");
     }
 
     private static Member ToMember(GroupMember member) => new(member.Node.Value, member.Pid, member.Session);
+
+    private ModelReplica CreateReplica() => new(
+        new ReplicaEntry(new ReplicaId(-(((host.Host + 1) * IdsPerHost) + ++_processCount)), 1, 1, new(host.Name, 0)),
+        new ReplicaPolicy { HistoryBytes = HistoryBytes }, host.Topology.HasCaches, () => Milliseconds, Report);
+
+    private void RenewLease(NodeDriver daemon, ModelReader reader)
+    {
+        var startedAt = Milliseconds;
+        _renewAt = host.Now + (ReplicaLimits.ReadLease / 3);
+        daemon.Node.RequestCheckpoint(host.Now, new CheckpointRequest(CheckpointAction.Get, Name), OnResult, daemon);
+
+        void OnResult(CheckpointResult result)
+        {
+            if (result is { Outcome: CheckpointOutcome.Done, Entries: [var entry] })
+                _answers.Enqueue(_ => reader.OnLeaseRead(ReplicaRecord.Parse(entry.Value, entry.MayBeStale), startedAt));
+        }
+    }
 
     private void Report(Action<ReplicaHistory> report) => host.Notify<ReplicaMonitor>(new ReplicaMonitor.Reported(report));
 
@@ -129,7 +153,7 @@ internal sealed class ReplicaClient(NodeActor host)
         var call = request.Record is { } record
             ? new CheckpointRequest(CheckpointAction.Put, Name)
             {
-                Value = record.ToBytes().ToArray(),
+                Value = record.ToBytes(),
                 ExpectedVersion = request.ExpectedVersion,
             }
             : new CheckpointRequest(CheckpointAction.Get, Name);
@@ -139,6 +163,7 @@ internal sealed class ReplicaClient(NodeActor host)
         {
             if (!ReferenceEquals(_request, request)) return;
             _request = null;
+            if (result.Outcome == CheckpointOutcome.Done) _replica?.OnStored(request);
             _answers.Enqueue(result.Outcome switch
             {
                 CheckpointOutcome.Done when request.Record is null => replica =>

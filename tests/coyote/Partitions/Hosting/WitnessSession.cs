@@ -1,4 +1,6 @@
-using Membership.Daemon.Witness.Client;
+extern alias daemon;
+
+using daemon::Membership.Daemon.Witness.Client;
 using Membership.Partitions.Actors;
 using Membership.Quorum;
 using Membership.Totem;

@@ -5,27 +5,34 @@ using Membership.Client.Replicas;
 namespace Membership.Partitions.Replicas;
 
 /// <summary>A read of the checkpoint, or a swap if it has a record.</summary>
-internal sealed record RecordRequest(ReplicaRecord? Record, ulong ExpectedVersion);
+internal sealed record RecordRequest(ReplicaRecord? Record, ulong ExpectedVersion, ReplicaRecord? Former = null);
 
 /// <summary>An application process around the real <see cref="ReplicaCore"/>. Its state is the list of its applied writes.</summary>
 internal sealed class ModelReplica : IReplicaEffects
 {
-    /// <summary>A write is the replica's id times this, plus a serial number.</summary>
+    /// <summary>A write is the replica's number times this, plus a serial number.</summary>
     public const long WritesMax = 100_000;
     private const int ThrowingWriteInterval = 13;
 
     private readonly Action<Action<ReplicaHistory>> _report;
-    private readonly bool _abandons;
+    private readonly ReplicaPolicy _policy;
+    private readonly Func<long> _now;
     private readonly List<(OutgoingTransfer Transfer, Queue<byte[]> Chunks)> _saves = [];
     private (IncomingTransfer Transfer, List<long> State)? _load;
+    private (ReplicaEpoch Epoch, long End)? _leaseWait;
     private long _lastWrite;
     private bool _hasChanged;
 
-    public ModelReplica(ReplicaEntry self, TimeSpan? abandonAfter, Action<Action<ReplicaHistory>> report)
+    /// <param name="now">The time in milliseconds, which only a cache needs.</param>
+    public ModelReplica(ReplicaEntry self, ReplicaPolicy policy, bool isCache, Func<long> now, Action<Action<ReplicaHistory>> report)
     {
-        (_report, _abandons, _lastWrite) = (report, abandonAfter is not null, self.Id.Value * WritesMax);
-        Core = new ReplicaCore(self, abandonAfter, this);
+        (_report, _policy, _now, _lastWrite) = (report, policy, now, Math.Abs(self.Id.Value) * WritesMax);
+        Reader = isCache ? new ModelReader(this, now, report) : null;
+        Core = new ReplicaCore(self, policy with { Reads = Reader?.Reads }, this);
     }
+
+    /// <summary>Null unless the state is a cache.</summary>
+    public ModelReader? Reader { get; }
 
     public ReplicaCore Core { get; }
 
@@ -47,6 +54,14 @@ internal sealed class ModelReplica : IReplicaEffects
 
     public int Loads { get; private set; }
 
+    public bool IsStopped { get; private set; }
+
+    public int Saves { get; private set; }
+
+    public int Refused { get; private set; }
+
+    public int Releases { get; private set; }
+
     public int Losses { get; private set; }
 
     /// <summary>Makes the next write throw in this replica alone.</summary>
@@ -54,16 +69,25 @@ internal sealed class ModelReplica : IReplicaEffects
 
     public void Feed(Action<ReplicaCore> input)
     {
+        if (IsStopped) return;
+        if (_leaseWait is var (epoch, end) && _now() >= end) Core.OnLeasesExpired(epoch);
         input(Core);
         Core.Flush();
-        if (_hasChanged) _report(history => history.Observe(Id, Core.Followed.Epoch.Generation, Applied));
+        if (_hasChanged && Core.HasCopy) _report(history => history.Observe(Id, Core.Followed.Epoch.Generation, Applied));
         _hasChanged = false;
+        Reader?.CompleteReads();
     }
 
-    public void Write()
+    public void Write(bool isExtended = false)
     {
         Outstanding++;
-        Feed(core => core.Writes.TryAdd(new ModelWrite(this, ++_lastWrite)));
+        Feed(core => core.Writes.TryAdd(new ModelWrite(this, ++_lastWrite, isExtended)));
+    }
+
+    public void Stop()
+    {
+        IsStopped = true;
+        Core.Stop(MembershipReason.Invalid, "disposed");
     }
 
     public void Receive(Member sender, ReadOnlySpan<byte> payload)
@@ -88,15 +112,22 @@ internal sealed class ModelReplica : IReplicaEffects
     /// <summary>A host runs one replica at a time, and proves the exit of its earlier ones.</summary>
     public void OnRecordRead(Checkpoint? checkpoint)
     {
-        var record = ReplicaRecord.From(checkpoint);
-        var exited = record.Replicas.Where(other => other.Process.Host == Core.Self.Process.Host && other.Id != Id);
+        var record = ReplicaCheckpoint.Parse(checkpoint);
+        var exited = record.Holders.Where(other => other.Process.Host == Core.Self.Process.Host && other.Id != Id);
         Feed(core => core.OnRecordRead(record, checkpoint?.Version ?? 0, [.. exited.Select(static other => other.Id)]));
+    }
+
+    /// <summary>Reports a swap that has succeeded, unless this replica's policy gives up the promise of I118.</summary>
+    public void OnStored(RecordRequest swap)
+    {
+        if (Reader is null && _policy is { AbandonAfter: null, KeepsCopy: true } && swap is { Former: { } former, Record: { } record })
+            _report(history => history.OnStored(former, record));
     }
 
     /// <summary>Saves or loads one chunk. Returns false if no transfer can advance.</summary>
     public bool Transfer()
     {
-        _saves.RemoveAll(save => !Core.IsCurrent(save.Transfer));
+        _saves.RemoveAll(save => save.Chunks.Count == 0 || !Core.IsCurrent(save.Transfer));
         if (_saves.Find(save => Core.HasRoom(save.Transfer)) is ({ } outgoing, var chunks))
             Feed(core => core.SendChunk(outgoing, chunks.Dequeue()));
         else if (_load is var (incoming, state) && Core.IsCurrent(incoming) && incoming.Unread.Count > 0) LoadChunk(incoming, state);
@@ -110,8 +141,9 @@ internal sealed class ModelReplica : IReplicaEffects
 
     void IReplicaEffects.SwapRecord(ReplicaRecord record, ulong expectedVersion)
     {
-        if (record.Epoch.Generation != Core.Known.Epoch.Generation && !_abandons) _report(history => history.OnGivenUp(Core.Known));
-        Requests.Enqueue(new RecordRequest(record, expectedVersion));
+        if (record.Epoch.Generation != Core.Known.Epoch.Generation && _policy.AbandonAfter is null)
+            _report(history => history.OnGivenUp(Core.Known));
+        Requests.Enqueue(new RecordRequest(record, expectedVersion, Core.Known));
     }
 
     bool IReplicaEffects.Apply(ReadOnlySpan<byte> command, IReplicaWrite? own)
@@ -119,6 +151,7 @@ internal sealed class ModelReplica : IReplicaEffects
         var write = BitConverter.ToInt64(command);
         var throws = IsFlaky || write % ThrowingWriteInterval == 0;
         Applied.Add(throws ? -write : write);
+        Reader?.OnApplied(write, throws, isOwn: own is not null);
         (IsFlaky, _hasChanged) = (false, true);
         if (own is null) return !throws;
         if (!command.SequenceEqual(own.Command)) throw new InvalidOperationException($"write {write} acknowledges another");
@@ -129,10 +162,21 @@ internal sealed class ModelReplica : IReplicaEffects
     void IReplicaEffects.Save(OutgoingTransfer transfer, int format)
     {
         var chunks = Applied.Chunk(1 + (Applied.Count / 2)).Select(static part => MemoryMarshal.AsBytes(part.AsSpan()).ToArray());
+        Saves++;
         _saves.Add((transfer, new Queue<byte[]>(chunks.Append([]))));
     }
 
     void IReplicaEffects.Load(IncomingTransfer transfer, int format) => _load = (transfer, []);
+
+    void IReplicaEffects.Clear() => (Applied, _hasChanged) = ([], true);
+
+    void IReplicaEffects.Release() => (Applied, Releases) = ([], Releases + 1);
+
+    void IReplicaEffects.AwaitLeases(ReplicaEpoch epoch) => _leaseWait = (epoch, _now() + (long)ReplicaLimits.LeaseWait.TotalMilliseconds);
+
+    void IReplicaEffects.Diverged()
+    {
+    }
 
     void IReplicaEffects.StateLost(long generation) => Losses++;
 
@@ -145,16 +189,20 @@ internal sealed class ModelReplica : IReplicaEffects
         core.OnLoaded(transfer);
     });
 
-    private sealed class ModelWrite(ModelReplica replica, long write) : IReplicaWrite
+    private sealed class ModelWrite(ModelReplica replica, long write, bool isExtended) : IReplicaWrite
     {
         public byte[] Command => BitConverter.GetBytes(write);
+
+        public bool IsExtended => isExtended;
 
         public bool IsAbandoned => false;
 
         public void Fail(ReplicatedWriteException failure)
         {
             replica.Outstanding--;
-            if (!failure.IsIndeterminate) replica._report(history => history.OnRefused(write));
+            if (failure.IsIndeterminate) return;
+            replica.Refused++;
+            replica._report(history => history.OnRefused(write));
         }
     }
 }

@@ -74,8 +74,8 @@ public sealed class ReplicaRuleTests
     public void After_a_reset_the_newest_copy_starts_the_generation()
     {
         var world = new ReplicaWorld(3).Settle();
-        DropByFreezing(world, 1);
-        DropByFreezing(world, 0);
+        world.DropByFreezing(1);
+        world.DropByFreezing(0);
         var newest = world.Replicas[0].Applied.ToList();
         world.Replace(2, host: "container");
         world.Frozen.Clear();
@@ -106,7 +106,7 @@ public sealed class ReplicaRuleTests
     [Fact]
     public void Time_without_quorum_does_not_count_towards_abandoning()
     {
-        var world = new ReplicaWorld(3, abandonAfter: TimeSpan.FromSeconds(10)).Settle();
+        var world = new ReplicaWorld(3, new ReplicaPolicy { AbandonAfter = TimeSpan.FromSeconds(10) }).Settle();
         foreach (var node in world.Nodes) world.Replace(node, host: $"container{node}");
         world.Run(30);
         foreach (var node in world.Nodes) world.Group.Form([node]);
@@ -123,9 +123,9 @@ public sealed class ReplicaRuleTests
     [Fact]
     public void Abandoned_replica_acknowledges_nothing_when_it_thaws()
     {
-        var world = new ReplicaWorld(3, abandonAfter: TimeSpan.FromSeconds(1)).Settle();
-        DropByFreezing(world, 0);
-        DropByFreezing(world, 1);
+        var world = new ReplicaWorld(3, new ReplicaPolicy { AbandonAfter = TimeSpan.FromSeconds(1) }).Settle();
+        world.DropByFreezing(0);
+        world.DropByFreezing(1);
         world.Frozen.SymmetricExceptWith(world.Nodes);
         world.Run(40);
         var (thawed, acknowledged) = (world.Replicas[2], world.Replicas[2].Acknowledged);
@@ -144,7 +144,7 @@ public sealed class ReplicaRuleTests
     {
         var world = new ReplicaWorld(3).Settle();
         var old = world.Record;
-        DropByFreezing(world, 0);
+        world.DropByFreezing(0);
         var applied = world.Settle().Replicas[0].Applied.ToList();
 
         if (loss == "accepted") world.AcceptLoss(old);
@@ -176,9 +176,9 @@ public sealed class ReplicaRuleTests
     [Fact]
     public void Replica_that_failed_to_start_a_generation_joins_the_one_that_returns()
     {
-        var world = new ReplicaWorld(3, abandonAfter: TimeSpan.FromSeconds(1)).Settle();
-        DropByFreezing(world, 0);
-        DropByFreezing(world, 1);
+        var world = new ReplicaWorld(3, new ReplicaPolicy { AbandonAfter = TimeSpan.FromSeconds(1) }).Settle();
+        world.DropByFreezing(0);
+        world.DropByFreezing(1);
         world.Frozen.SymmetricExceptWith([1, 2]);
         world.RefusesSwaps = true;
         world.Run(40);
@@ -212,6 +212,48 @@ public sealed class ReplicaRuleTests
     }
 
     [Fact]
+    public void Format_stays_while_one_replica_holds_it()
+    {
+        var world = new ReplicaWorld(3).Settle();
+        foreach (var node in world.Nodes)
+        {
+            world.Replace(node, format: 2, policy: new ReplicaPolicy { UsedFormatMax = node == 1 ? 1 : null });
+            world.Settle();
+        }
+
+        world.Run(2 * ReplicaLimits.FormatRounds);
+        Assert.Equal(1, world.Record.Format);
+        world.Replace(1, format: 2);
+        world.Run(2 * ReplicaLimits.FormatRounds);
+
+        Assert.Equal(2, world.Record.Format);
+    }
+
+    [Fact]
+    public void Extended_write_is_refused_beside_an_old_SDK_and_then_keeps_it_out()
+    {
+        var world = new ReplicaWorld(3).Settle();
+        world.Replace(0, isLegacy: true);
+        var writer = world.Settle().Replicas[2];
+
+        writer.Write(isExtended: true);
+        writer.Write();
+        world.Run(1);
+        Assert.Equal((1, 0, false), (writer.Refused, writer.Outstanding, world.Record.IsExtended));
+        world.Replace(0);
+        world.Settle();
+        writer.Write(isExtended: true);
+        world.Drain();
+        Assert.Equal((1, 0, true), (writer.Refused, writer.Outstanding, world.Record.IsExtended));
+        world.Replace(0, isLegacy: true);
+        world.Run(40);
+
+        var asReadByOldSdk = new ReplicaDecoder(world.Record.ToBytes());
+        Assert.Equal(int.MaxValue, ReplicaRecord.Decode(ref asReadByOldSdk).Format);
+        Assert.Equal((1, 2), (world.Record.Format, world.Record.Replicas.Length));
+    }
+
+    [Fact]
     public void Seventeenth_replica_waits_and_the_longest_list_fits_into_a_checkpoint()
     {
         var world = new ReplicaWorld(ReplicaLimits.ReplicasMax + 1);
@@ -219,17 +261,12 @@ public sealed class ReplicaRuleTests
         world.Run(10);
         var process = new ReplicaProcess(new string('h', ReplicaProcess.HostBytesMax), int.MaxValue, -1, -1, -1, -1);
         var longest = new ReplicaEntry(new ReplicaId(-1), int.MaxValue, ReplicaLimits.ReplicasMax, process);
-        var record = new ReplicaRecord(new(new(-1, longest.Id), -1), int.MaxValue, [.. world.Record.Replicas.Select(_ => longest)]);
+        var record = new ReplicaRecord(new(new(-1, longest.Id), -1), int.MaxValue, [.. world.Record.Replicas.Select(_ => longest)])
+        {
+            Laggards = [.. Enumerable.Repeat(new Laggard(longest.Id, 1200), ReplicaRecord.LaggardsMax)],
+        };
 
         Assert.Single(world.Replicas, static replica => replica.Core.Phase == ReplicaPhase.TooManyReplicas);
         Assert.InRange(record.ToBytes().Length, 0, Checkpoint.ValueBytesMax);
-    }
-
-    private static void DropByFreezing(ReplicaWorld world, int node)
-    {
-        world.Frozen.Add(node);
-        world.Replicas[2].Write();
-        world.Run(20);
-        Assert.False(world.Record.Lists(world.Replicas[node].Id));
     }
 }

@@ -1,3 +1,4 @@
+using Membership.Client.Replicas;
 using Membership.Tests;
 using Xunit;
 
@@ -7,20 +8,30 @@ namespace Membership.Partitions.Replicas;
 public sealed class ReplicaSearchTests
 {
     [Fact]
-    public void Replicas_agree_under_any_schedule_and_resume_after_healing()
+    public void Replicas_agree_under_any_schedule_and_resume_after_healing() => SearchMany(isCache: false, brief: 250);
+
+    [Fact]
+    public void Reads_of_a_cache_are_fresh_under_any_schedule() => SearchMany(isCache: true, brief: 100);
+
+    private static void SearchMany(bool isCache, int brief)
     {
         var seeds = new Random(TestSeedSource.Next());
-        for (var run = 1; run <= SeedCount.Choose(brief: 300, deep: 8_000); run++)
+        for (var run = 1; run <= SeedCount.Choose(brief, deep: 8_000); run++)
         {
             var seed = seeds.Next();
-            if (Record.Exception(() => Search(new Random(seed))) is { } bug) Assert.Fail($"Bug in run {run}, seed {seed}: {bug}");
+            if (Record.Exception(() => Search(new Random(seed), isCache)) is { } bug) Assert.Fail($"Bug in run {run}, seed {seed}: {bug}");
         }
     }
 
-    private static void Search(Random random)
+    private static void Search(Random random, bool isCache)
     {
-        var world = new ReplicaWorld(
-            random.Next(3, 6), random.Next(4) == 0 ? TimeSpan.FromSeconds(0.5) : null, minimum: random.Next(4) == 0 ? 2 : 1);
+        var policy = new ReplicaPolicy
+        {
+            AbandonAfter = random.Next(isCache ? 2 : 4) == 0 ? TimeSpan.FromSeconds(0.5) : null,
+            KeepsCopy = random.Next(4) > 0,
+            HistoryBytes = random.Next(3) * random.Next(2000),
+        };
+        var world = new ReplicaWorld(random.Next(3, 6), policy, minimum: random.Next(3) == 0 ? 2 : 1, isCache);
         if (random.Next(4) > 0) world.Settle();
         for (var round = 0; round < 3; round++)
         {
@@ -39,13 +50,19 @@ public sealed class ReplicaSearchTests
             (300, node => Repeat(() => world.Group.DeliverNext(node))),
             (random.Next(50, 300), Awake(replica => replica.ReadInbox(random.Next(1, 16)))),
             (random.Next(10, 200), Awake(static replica => replica.Feed(static core => core.OnTick()))),
-            (random.Next(5, 60), Awake(static replica => replica.Write())),
+            (random.Next(5, 60), Awake(replica => replica.Write(isExtended: random.Next(200) == 0))),
             (random.Next(20, 200), Awake(static replica => replica.Transfer())),
             (random.Next(2, 60), world.ReportQuorum),
             (150, node => world.SendRequest(node, timesOut: random.Next(10) == 0)),
             (random.Next(10, 150), _ => Arrive()),
             (random.Next(2) * random.Next(4), _ => world.Run(random.Next(10))),
+            (ForCaches(random.Next(20, 100)), node => world.Replicas[node].Reader?.Read(random.Next(ModelReader.Keys))),
+            (ForCaches(20), _ => world.Stopped?.Reader?.Read(random.Next(ModelReader.Keys))),
+            (ForCaches(random.Next(5, 40)), world.RenewLease),
+            (ForCaches(random.Next(1, 20)), _ => world.Now += random.Next(200)),
         ];
+
+        int ForCaches(int weight) => world.Replicas[0].Reader is null ? 0 : weight;
 
         Action<int> Awake(Action<ModelReplica> step) => node =>
         {
@@ -90,9 +107,11 @@ public sealed class ReplicaSearchTests
 
         void Retire(int node)
         {
-            var id = world.Replicas[node].Id;
+            var stopped = world.Replicas[node];
+            stopped.Stop();
             world.Replace(node);
-            world.InTransit.Add(() => world.Store(world.Record.Without(id)));
+            world.InTransit.Add(() => world.Store(world.Record.Without(stopped.Id)));
+            world.Stopped = stopped;
         }
 
         // The sender learns of the loss late, so its next messages can be delivered.

@@ -10,14 +10,15 @@ internal sealed class ReplicaWorld
     private const int SettleTicksMax = 400;
 
     private readonly ReplicaHistory _history = new(Assert.Fail);
-    private readonly TimeSpan? _abandonAfter;
+    private readonly ReplicaPolicy _policy;
     private readonly int _minimum;
+    private readonly bool _isCache;
     private Checkpoint? _checkpoint;
     private int _lastId;
 
-    public ReplicaWorld(int nodeCount, TimeSpan? abandonAfter = null, int minimum = 1)
+    public ReplicaWorld(int nodeCount, ReplicaPolicy? policy = null, int minimum = 1, bool isCache = false)
     {
-        (_abandonAfter, _minimum, Nodes) = (abandonAfter, minimum, [.. Enumerable.Range(0, nodeCount)]);
+        (_policy, _minimum, _isCache, Nodes) = (policy ?? new(), minimum, isCache, [.. Enumerable.Range(0, nodeCount)]);
         Replicas = [.. Nodes.Select(node => CreateReplica($"n{node}", format: 1))];
         Group = new ModelGroup(nodeCount, node => Replicas[node]);
         foreach (var node in Nodes) Group.Rejoin(node);
@@ -31,18 +32,27 @@ internal sealed class ReplicaWorld
 
     public HashSet<int> Frozen { get; } = [];
 
+    /// <summary>A replica that was disposed, while other threads of its process still read.</summary>
+    public ModelReplica? Stopped { get; set; }
+
+    /// <summary>The time in milliseconds, on which only the leases of a cache depend.</summary>
+    public long Now { get; set; }
+
+    /// <summary>Whether snapshots advance only when the test calls <see cref="ModelReplica.Transfer"/>.</summary>
+    public bool PausesLoads { get; set; }
+
     public bool RefusesSwaps { get; set; }
 
     /// <summary>Requests on their way to the checkpoint, and answers on their way back.</summary>
     public List<Action> InTransit { get; } = [];
 
-    public ReplicaRecord Record => ReplicaRecord.From(_checkpoint);
+    public ReplicaRecord Record => ReplicaCheckpoint.Parse(_checkpoint);
 
     /// <summary>Kills a process and starts another. With another host name, the new one cannot prove the exit.</summary>
-    public void Replace(int node, string? host = null, int format = 1)
+    public void Replace(int node, string? host = null, int format = 1, ReplicaPolicy? policy = null, bool isLegacy = false)
     {
         _history.OnDeath(Replicas[node].Id);
-        Replicas[node] = CreateReplica(host ?? $"n{node}", format);
+        Replicas[node] = CreateReplica(host ?? $"n{node}", format, policy, isLegacy);
         Group.Rejoin(node);
     }
 
@@ -72,6 +82,18 @@ internal sealed class ReplicaWorld
         return true;
     }
 
+    /// <summary>Reads the checkpoint for the lease of a cache.</summary>
+    public void RenewLease(int node)
+    {
+        if (Replicas[node].Reader is not { } reader || !Group.IsQuorate(node)) return;
+        var startedAt = Now;
+        InTransit.Add(() =>
+        {
+            var record = Record;
+            InTransit.Add(() => reader.OnLeaseRead(record, startedAt));
+        });
+    }
+
     public void Arrive(int index)
     {
         var arrive = InTransit[index];
@@ -90,7 +112,8 @@ internal sealed class ReplicaWorld
             foreach (var node in Nodes.Except(Frozen))
             {
                 ReportQuorum(node);
-                while (Group.OrderNext(node) || Group.DeliverNext(node) || SendRequest(node) || Replicas[node].Transfer()) isBusy = true;
+                while (Group.OrderNext(node) || Group.DeliverNext(node) || SendRequest(node) || (!PausesLoads && Replicas[node].Transfer()))
+                    isBusy = true;
                 isBusy |= Replicas[node].Inbox.Count > 0;
                 Replicas[node].ReadInbox(int.MaxValue);
             }
@@ -101,11 +124,25 @@ internal sealed class ReplicaWorld
     {
         for (Drain(); ticks-- > 0; Drain())
         {
-            foreach (var node in Nodes.Except(Frozen)) Replicas[node].Feed(static core => core.OnTick());
+            Now += (long)ReplicaLimits.Tick.TotalMilliseconds;
+            foreach (var node in Nodes.Except(Frozen))
+            {
+                Replicas[node].Feed(static core => core.OnTick());
+                RenewLease(node);
+            }
         }
     }
 
-    /// <summary>Heals everything, and checks I110: all replicas become listed, have a write acknowledged, and agree.</summary>
+    /// <summary>Freezes a replica while the last one writes, until it is no longer listed.</summary>
+    public void DropByFreezing(int node)
+    {
+        Frozen.Add(node);
+        Replicas[^1].Write();
+        Run(20);
+        Assert.False(Record.Lists(Replicas[node].Id));
+    }
+
+    /// <summary>Heals everything, and checks I110: all replicas become listed, complete a write and their reads, and agree.</summary>
     public ReplicaWorld Settle()
     {
         Frozen.Clear();
@@ -122,7 +159,7 @@ internal sealed class ReplicaWorld
 
         return this;
 
-        bool IsHealthy(int node) => Replicas[node] is { Core.Phase: ReplicaPhase.Active, Outstanding: 0 } replica
+        bool IsHealthy(int node) => Replicas[node] is { Core.Phase: ReplicaPhase.Active, Outstanding: 0, Reader: null or { Waiting: 0 } } replica
             && replica.Acknowledged > before[node] && replica.Applied.SequenceEqual(Replicas[0].Applied);
     }
 
@@ -136,6 +173,7 @@ internal sealed class ReplicaWorld
         if (RefusesSwaps) return () => replica.Feed(static core => core.OnCheckpointFailed());
         if (request.ExpectedVersion != (found?.Version ?? 0)) return () => replica.Feed(static core => core.OnConflict());
         Store(request.Record);
+        replica.OnStored(request);
         CheckListedReplicas(request.Record);
         return () => replica.Feed(static core => core.OnSwapped());
     }
@@ -144,10 +182,13 @@ internal sealed class ReplicaWorld
     {
         var cores = Replicas.Select(static each => each.Core).Where(core => core.Followed.Epoch.Generation == record.Epoch.Generation);
         foreach (var listed in cores.Where(core => record.Lists(core.Self.Id)))
-            Assert.True(listed.Counts.Held >= cores.Max(static core => core.Counts.Committed), "I107: a listed replica lacks a write");
+        {
+            bool holdsAll = listed.HasCopy && listed.Counts.Held >= cores.Max(static core => core.Counts.Committed);
+            Assert.True(holdsAll, "I107: a listed replica lacks a write");
+        }
     }
 
-    private ModelReplica CreateReplica(string host, int format) => new(
-        new ReplicaEntry(new ReplicaId(++_lastId), format, _minimum, new ReplicaProcess(host, _lastId)), _abandonAfter,
-        report => report(_history));
+    private ModelReplica CreateReplica(string host, int format, ReplicaPolicy? policy = null, bool isLegacy = false) => new(
+        new ReplicaEntry(new ReplicaId(isLegacy ? ++_lastId : -++_lastId), format, _minimum, new ReplicaProcess(host, _lastId)),
+        policy ?? _policy, _isCache, () => Now, report => report(_history));
 }
