@@ -31,7 +31,7 @@ internal sealed class ReadLeaseRenewal(ReplicaDriver driver, ReplicaCheckpoint c
                 long end = startedAt + (long)(ReplicaLimits.ReadLease.TotalSeconds * time.TimestampFrequency);
                 driver.Feed(core =>
                 {
-                    if (core.GrantsLease(record)) reads.OnLease(end);
+                    if (core.OnLeaseRead(record)) reads.OnLease(end);
                 });
             }
             var pause = (ReplicaLimits.ReadLease / RenewalsPerLease) - time.GetElapsedTime(startedAt);

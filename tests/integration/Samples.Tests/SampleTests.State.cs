@@ -21,18 +21,36 @@ public sealed partial class SampleTests
             ExecutablesUnderTest.CliPath, "checkpoint", "delete", "@state/doomed", "--socket", cluster.Socket(1), "--timeout", "30s");
         Assert.Contains("MB1894", deletion.Error, StringComparison.Ordinal);
 
-        sample.Kill();
-        await Eventually.HoldsAsync("the way out", TimeSpan.FromSeconds(60), async () =>
-            (await RunStateCommandAsync("show", "doomed")).Output.Contains("run mbr state reset doomed", StringComparison.Ordinal));
-        Assert.Equal(64, (await RunStateCommandAsync("reset", "doomed", "--json")).ExitCode);
-        Assert.Equal(0, (await RunStateCommandAsync("reset", "doomed", "--yes")).ExitCode);
+        // Under another name, the list shows a replica for which no daemon vouches.
+        await using var client = MembershipClient.Create(cluster.Socket(1));
+        await client.Checkpoints.PutAsync("@state/lost", (await client.Checkpoints.GetAsync("@state/doomed"))!.Value, 0);   // it is active
+        Assert.Contains("run mbr state reset lost", (await RunStateCommandAsync("show", "lost")).Output, StringComparison.Ordinal);
+        Assert.Equal(64, (await RunStateCommandAsync("reset", "lost", "--json")).ExitCode);
+        Assert.Equal(0, (await RunStateCommandAsync("reset", "lost", "--yes")).ExitCode);
 
-        using var shown = JsonDocument.Parse((await RunStateCommandAsync("show", "doomed", "--json")).Output);
-        Assert.Equal("stopped", shown.RootElement.GetProperty("status").GetString());
+        Assert.True(await IsStoppedAsync("lost"));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Daemon_vouches_for_the_exit_of_a_local_replica(bool isDownMeanwhile)
+    {
+        var name = $"killed-{isDownMeanwhile}";
+        await using var sample = SampleProcess.Start("ReplicatedCache", cluster.Socket(2), name);
+        await sample.WaitForLineAsync("state ");
+        Assert.False(await IsStoppedAsync(name));
+
+        if (isDownMeanwhile) cluster.Kill(2);
+        sample.Kill();
+        if (isDownMeanwhile) cluster.Start(2);
+        await cluster.WaitForQuorateViewAsync();
+
+        await Eventually.HoldsAsync("the removal of the replica", TimeSpan.FromSeconds(60), () => IsStoppedAsync(name));
     }
 
     [Fact]
-    public async Task Replica_on_the_same_host_proves_the_exit_of_the_last_one()
+    public async Task Successor_of_the_killed_last_replica_starts_a_generation()
     {
         await using var sample = SampleProcess.Start("ReplicatedCache", cluster.Socket(1), "reborn");
         await sample.WaitForLineAsync("state ");
@@ -43,6 +61,12 @@ public sealed partial class SampleTests
         var cache = await client.ReplicateDictionaryAsync("reborn", ValueCodec.Text, null, limit.Token);
 
         Assert.Equal(2, cache.Status.Generation);
+    }
+
+    private async Task<bool> IsStoppedAsync(string name)
+    {
+        using var shown = JsonDocument.Parse((await RunStateCommandAsync("show", name, "--json")).Output);
+        return shown.RootElement.GetProperty("status").GetString() == "stopped";
     }
 
     private async Task<(int ExitCode, string Output)> RunStateCommandAsync(params string[] arguments)

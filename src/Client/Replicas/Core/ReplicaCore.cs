@@ -62,7 +62,8 @@ internal sealed partial class ReplicaCore(ReplicaEntry self, ReplicaPolicy polic
         : Known.Replicas.Length == ReplicaLimits.ReplicasMax ? ReplicaPhase.TooManyReplicas
         : ReplicaPhase.Loading;
 
-    private bool MayConfirm => _isFollowing && !_log.Epoch.IsAtMost(_silentThrough);
+    private bool MayConfirm =>
+        _isFollowing && _log.Epoch.Generation == Known.Epoch.Generation && !_log.Epoch.IsAtMost(_silentThrough);
 
     /// <summary>Whether this replica is listed in an epoch that all listed replicas have begun.</summary>
     private bool IsEstablished => MayConfirm && IsListed && _log.ConfirmedByAll is not null;
@@ -126,8 +127,16 @@ internal sealed partial class ReplicaCore(ReplicaEntry self, ReplicaPolicy polic
     /// <summary>Notes that this replica was out of touch. The others may have been too, and get time to return (R8).</summary>
     public void OnPaused() => (_graceRounds, _orphanedRounds, _version) = (ReplicaLimits.GraceRounds, 0, null);
 
-    /// <summary>Takes a record that was read for a lease. Returns whether it grants one (F2).</summary>
-    public bool GrantsLease(ReplicaRecord record) => HasCopy && record.Lists(Self.Id) && record.Epoch.Generation == _log.Epoch.Generation;
+    /// <summary>Takes a record that was requested for a lease while this replica was listed. Returns whether it grants one (F2).</summary>
+    public bool OnLeaseRead(ReplicaRecord record)
+    {
+        if (HasCopy && record.Lists(Self.Id) && record.Epoch.Generation == _log.Epoch.Generation) return true;
+
+        // An idle replica would not notice a record that an operator has emptied, and its reads would wait for ever.
+        if (IsListed && record.Epoch != Known.Epoch) StopFollowing();
+        _version = null;
+        return false;
+    }
 
     public void OnLeasesExpired(ReplicaEpoch epoch) => _awaitsLeases &= epoch != _log.Epoch;
 

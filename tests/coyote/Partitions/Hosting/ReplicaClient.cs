@@ -88,7 +88,7 @@ internal sealed class ReplicaClient(NodeActor host)
             if (replica.Outstanding < 3 && host.Choose(true, false, false)) replica.Write();
         }
 
-        if (replica.Reader is { } reader && _renewAt <= host.Now) RenewLease(daemon, reader);
+        if (replica is { Reader: { } reader, Core.IsListed: true } && _renewAt <= host.Now) RenewLease(daemon, reader);
         while (Exchange(daemon, replica)) continue;
         if ((replica.Core.Phase, replica.Core.Followed.Epoch.Number) is var after && after != before)
             host.Log($"has replica {replica.Id.Value} {after.Phase} in epoch {after.Number} with {replica.Applied.Count} writes");

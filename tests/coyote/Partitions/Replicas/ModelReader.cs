@@ -24,12 +24,10 @@ internal sealed class ModelReader(ModelReplica replica, Func<long> now, Action<A
     }
 
     /// <summary>The lease lasts as long as it would on the slowest clock.</summary>
-    public void OnLeaseRead(ReplicaRecord record, long startedAt)
+    public void OnLeaseRead(ReplicaRecord record, long startedAt) => replica.Feed(core =>
     {
-        if (!replica.IsStopped && replica.Core.GrantsLease(record))
-            Reads.OnLease(startedAt + (long)(ReplicaLimits.ReadLease.TotalMilliseconds * 1.2));
-        CompleteReads();
-    }
+        if (core.OnLeaseRead(record)) Reads.OnLease(startedAt + (long)(ReplicaLimits.ReadLease.TotalMilliseconds * 1.2));
+    });
 
     public void OnApplied(long write, bool hasThrown, bool isOwn)
     {

@@ -85,7 +85,7 @@ internal sealed class ReplicaWorld
     /// <summary>Reads the checkpoint for the lease of a cache.</summary>
     public void RenewLease(int node)
     {
-        if (Replicas[node].Reader is not { } reader || !Group.IsQuorate(node)) return;
+        if (Replicas[node] is not { Reader: { } reader, Core.IsListed: true } || !Group.IsQuorate(node)) return;
         var startedAt = Now;
         InTransit.Add(() =>
         {
@@ -164,7 +164,8 @@ internal sealed class ReplicaWorld
     }
 
     private static string Describe(ModelReplica replica) =>
-        $"{replica.Id.Value} is {replica.Core.Phase} in epoch {replica.Core.Followed.Epoch.Number} with {replica.Applied.Count} writes";
+        $"{replica.Id.Value} is {replica.Core.Phase} in epoch {replica.Core.Followed.Epoch.Number} with {replica.Applied.Count} writes "
+        + $"(sum {replica.Applied.Sum()}), and waits for {replica.Outstanding} writes and {replica.Reader?.Waiting ?? 0} reads";
 
     private Action Serve(ModelReplica replica, RecordRequest request)
     {
