@@ -12,6 +12,9 @@ namespace Membership.AspNetCore.Messaging;
 /// <remarks>The group has a session of its own, so that the application's unread groups cannot block it.</remarks>
 internal sealed class InstanceGroup : IAsyncDisposable
 {
+    /// <summary>The daemon disconnects a frozen instance after this time, so that the others stop waiting for its answers.</summary>
+    private static readonly TimeSpan DefaultLease = TimeSpan.FromSeconds(10);
+
     private readonly MembershipClient _client;
     private readonly IInstanceGroupHandler _handler;
     private readonly InstanceGroupTelemetry _telemetry;
@@ -36,7 +39,7 @@ internal sealed class InstanceGroup : IAsyncDisposable
     {
         (_client, Name, _handler, _sendTimeout) = (client, name, handler, sendTimeout);
         _telemetry = new InstanceGroupTelemetry(name, logger);
-        _stream = client.CreateGroupStream(client.Options.Label);
+        _stream = client.CreateGroupStream(client.Options.Label, DefaultLease);
         _inbox = new InstanceInbox(inboxBytesMax, Process, CompleteIfOwn, OnOverflow);
         _deliveries = new PendingDeliveries(Time, sendTimeout, Abandon);
     }
