@@ -24,7 +24,9 @@ internal sealed class TestApplication(TestNode node) : IHostedWorkScheduler
             : null;
     }
 
-    public bool HasSingleton(string name) => _services.Exists(service => !service.IsConsumer && service.Name == name);
+    /// <summary>Returns whether the lock is that of a singleton, or one of sharded work.</summary>
+    public bool RequestsInBackground(string name) => _services.Exists(service => !service.IsConsumer && service.Name == name)
+        || _coordinators.Exists(coordinator => name.StartsWith(coordinator.Layout.Prefix, StringComparison.Ordinal));
 
     void IHostedWorkScheduler.Add(ClusterWorkService service)
     {

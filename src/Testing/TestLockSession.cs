@@ -100,7 +100,8 @@ internal sealed class TestLockSession(TestNode node, TestApplication? applicatio
         Submit(request);
 
         // A hosted singleton must not advance time on its own, or it could be elected before the previous leader has stopped.
-        if (request.Acquire is { } own && _candidacies.ContainsKey(own.Request) && application?.HasSingleton(own.Name) is true) return;
+        if (request.Acquire is { } own && _candidacies.ContainsKey(own.Request) && application?.RequestsInBackground(own.Name) is true)
+            return;
         if (releasesShard) return;
         if (requested.Length > 0) node.World.RunUntil(() => requested.All(IsDecided), GrantTimeout);
 

@@ -5,15 +5,20 @@ using Microsoft.Extensions.Options;
 namespace Membership.Client;
 
 /// <summary>A hosted service that runs work in a new scope whenever this client holds its lock.</summary>
-internal sealed partial class ClusterSingletonService(
+internal partial class ClusterSingletonService(
     string name, IServiceProvider services, ILogger logger, Func<IServiceProvider, HeldLock, CancellationToken, Task> work)
     : ClusterWorkService(
         name, services.GetRequiredService<IOptions<MembershipClientOptions>>().Value, services.GetService<IHostedWorkScheduler>())
 {
+    private static readonly TimeSpan SlowStop = TimeSpan.FromSeconds(5);
+
     private readonly MembershipClient _client = services.GetRequiredService<MembershipClient>();
 
     /// <inheritdoc/>
     public override bool IsConsumer => false;
+
+    /// <summary>Whether to log work that ignores its cancellation for long.</summary>
+    protected virtual bool WarnsOfSlowStop => true;
 
     /// <inheritdoc/>
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
@@ -39,14 +44,20 @@ internal sealed partial class ClusterSingletonService(
                 return;
             }
 
-            await PauseAsync(stoppingToken).ConfigureAwait(false);   // The delay gives other clients a chance to acquire the lock.
+            await WaitForNextAttemptAsync(stoppingToken).ConfigureAwait(false);
         }
     }
+
+    /// <summary>Gives other clients a chance to acquire the lock. Returns early if the host stops.</summary>
+    protected virtual Task WaitForNextAttemptAsync(CancellationToken stoppingToken) => PauseAsync(stoppingToken);
 
     private async Task RunAsync(HeldLock held, CancellationToken stoppingToken)
     {
         LogStarted(logger, Name, held.FencingToken);
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(held.CreateIndependentLostToken(), stoppingToken);
+        using var slowStop = _client.Options.TimeProvider.CreateTimer(
+            _ => LogSlowStop(logger, Name, SlowStop.TotalSeconds), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        using var arming = WarnsOfSlowStop ? linked.Token.Register(() => slowStop.Change(SlowStop, Timeout.InfiniteTimeSpan)) : default;
         try
         {
             var scope = services.CreateAsyncScope();
@@ -74,6 +85,10 @@ internal sealed partial class ClusterSingletonService(
     [LoggerMessage(EventId = 5113, Level = LogLevel.Error, Message =
         "{Lock} failed in this process (fencing token {Token}). The next holder of the lock restarts it.")]
     private static partial void LogFailed(ILogger logger, Exception failure, string @lock, ulong token);
+
+    [LoggerMessage(EventId = 5117, Level = LogLevel.Warning, Message =
+        "{Lock} was canceled {Seconds} s ago and has not returned. It cannot run in this process again until it does.")]
+    private static partial void LogSlowStop(ILogger logger, string @lock, double seconds);
 
     [LoggerMessage(EventId = 5114, Level = LogLevel.Warning, Message = "{Failure} Trying again.")]
     private static partial void LogAcquireFailed(ILogger logger, string failure);

@@ -39,9 +39,11 @@ internal abstract class ClusterWorkService(string name, MembershipClientOptions 
     }
 
     /// <summary>Waits before the next attempt, or until the host stops.</summary>
-    protected async Task PauseAsync(CancellationToken stoppingToken)
+    protected Task PauseAsync(CancellationToken stoppingToken) => PauseAsync(Delays.ClampDelay(options.ReconnectDelayMax), stoppingToken);
+
+    /// <summary>Waits for a time, or until the host stops.</summary>
+    protected async Task PauseAsync(TimeSpan delay, CancellationToken stoppingToken)
     {
-        var delay = Delays.ClampDelay(options.ReconnectDelayMax);
         await (scheduler?.PauseAsync(this, delay, stoppingToken) ?? Task.Delay(delay, options.TimeProvider, stoppingToken))
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }

@@ -378,10 +378,16 @@ public sealed class LockClient : ILockClient, IAsyncDisposable
     internal IAsyncEnumerable<ListLocksResponse> WatchPrefixAsync(string operation, string prefix, CancellationToken cancellationToken) =>
         _pages.WatchAsync(operation, prefix, cancellationToken);
 
-    /// <summary>Waits until this client is elected leader. Deadlock detection ignores this wait.</summary>
-    internal async Task<HeldLock> AcquireLeadershipAsync(string name, CancellationToken cancellationToken) =>
-        (await AcquireOrWaitAsync([new LockRequestSpec(name, LockMode.Exclusive) { IsElection = true }], cancellationToken)
-            .ConfigureAwait(false))[0];
+    internal Task<ListLocksResponse> ListPrefixAsync(string prefix, CancellationToken cancellationToken) =>
+        _pages.ListAsync(new ListLocksRequest { Prefix = prefix }, cancellationToken);
+
+    /// <summary>Waits until this client is elected leader.</summary>
+    internal Task<HeldLock> AcquireLeadershipAsync(string name, CancellationToken cancellationToken) =>
+        AcquireAsCandidateAsync(name, LockMode.Exclusive, cancellationToken);
+
+    /// <summary>Waits for a lock. Deadlock detection ignores this wait.</summary>
+    internal async Task<HeldLock> AcquireAsCandidateAsync(string name, LockMode mode, CancellationToken cancellationToken) =>
+        (await AcquireOrWaitAsync([new LockRequestSpec(name, mode) { IsElection = true }], cancellationToken).ConfigureAwait(false))[0];
 
     /// <summary>Revokes all locks of a client. Used by <c>mbr</c>.</summary>
     internal Task RevokeAsync(uint node, uint session, CancellationToken cancellationToken) =>

@@ -8,16 +8,18 @@ namespace Membership.Client;
 internal sealed partial class ShardCoordinator(ShardLayout layout, Type worker, IServiceProvider services, ILogger logger)
 {
     private readonly Lock _gate = new();
-    private readonly string _instanceLock = layout.GetInstanceLock(Guid.NewGuid().ToString("N")[..12]);
     private readonly Dictionary<int, ShardRun> _runs = [];   // The latest run of each shard.
     private bool _isCoordinating;
+    private bool _hasCountConflict;
 
     public ShardLayout Layout => layout;
 
-    public ClusterSingletonService CreateService()
+    public string InstanceLock { get; } = layout.GetInstanceLock(Guid.NewGuid().ToString("N")[..12]);
+
+    public ShardService CreateService()
     {
         services.GetService<IHostedWorkScheduler>()?.Add(this);
-        return new ClusterSingletonService(_instanceLock, services, logger, (_, held, cancel) => RunAsync(held, cancel));
+        return new ShardService(this, services, logger);
     }
 
     /// <summary>Returns whether the instance has started and stopped its singletons as the list demands.</summary>
@@ -25,35 +27,43 @@ internal sealed partial class ShardCoordinator(ShardLayout layout, Type worker, 
     {
         lock (_gate)
         {
-            if (!_isCoordinating || layout.Assign(list, _instanceLock) is not { } share) return true;
+            if (_isCoordinating && layout.HasCountConflict(list, InstanceLock)) return false;
+            if (!_isCoordinating || layout.Assign(list, InstanceLock) is not { } share) return true;
             return share.All(shard => _runs.GetValueOrDefault(shard) is { IsActive: true })
                 && _runs.All(run => share.Contains(run.Key) || run.Value.Completion.IsCompleted);
         }
     }
 
-    private async Task RunAsync(HeldLock held, CancellationToken cancellationToken)
+    /// <summary>Returns whether the last run has ended because an older instance has another count.</summary>
+    public bool TakeCountConflict() => Interlocked.Exchange(ref _hasCountConflict, false);
+
+    public Task WaitForWorkersAsync() => Task.WhenAll(_runs.Values.Select(static run => run.Completion));
+
+    /// <summary>Runs this instance's share until it is canceled, or until it finds an older instance with another count.</summary>
+    public async Task RunAsync(HeldLock held, CancellationToken cancellationToken)
     {
         var client = services.GetRequiredService<MembershipClient>();
         var lists = client.Locks.WatchPrefixAsync("Watching shards", layout.Prefix, cancellationToken);
         var availability = new ShardAvailability(held, client.Options.TimeProvider);
-        var hasWarned = false;
         lock (_gate) _isCoordinating = true;
         try
         {
             await foreach (var list in lists.ConfigureAwait(false))
             {
-                if (layout.Assign(list, _instanceLock) is { } share) RunOnly(share, availability);
-                if (hasWarned || !layout.HasCountConflict(list, _instanceLock)) continue;
+                if (layout.Assign(list, InstanceLock) is { } share) RunOnly(share, availability);
+                if (!layout.HasCountConflict(list, InstanceLock)) continue;
                 LogCountConflict(logger, layout.Name, layout.Count, layout.Prefix);
-                hasWarned = true;
+                _hasCountConflict = true;
+                return;
             }
         }
         finally
         {
             // Others take each shard as soon as it stops. The lock keeps instances with another count out until all have stopped.
+            // A lost lock keeps nobody out, so a slow worker must not delay the return of the other shards.
             availability.Dispose();
             RunOnly([], availability);
-            await Task.WhenAll(_runs.Values.Select(static run => run.Completion)).ConfigureAwait(false);
+            await WaitForWorkersAsync().WaitAsync(held.CreateIndependentLostToken()).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             lock (_gate) _isCoordinating = false;
         }
     }
@@ -91,7 +101,7 @@ internal sealed partial class ShardCoordinator(ShardLayout layout, Type worker, 
     private static partial void LogStandingAside(ILogger logger, string name);
 
     [LoggerMessage(EventId = 5115, Level = LogLevel.Warning, Message =
-        "{Name} has {Count} shards in this process, but another count in an older one. This process runs no shard until that one has "
-        + "stopped. Its lock in 'mbr lock list' begins with {Prefix}instance-of.")]
+        "{Name} has {Count} shards in this process, but another count in an older one. This process runs no shard until all such "
+        + "processes have stopped cleanly or been absent for 30 s. Their locks in 'mbr lock list' begin with {Prefix}instance-of.")]
     private static partial void LogCountConflict(ILogger logger, string name, int count, string prefix);
 }

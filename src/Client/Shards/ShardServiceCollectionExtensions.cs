@@ -23,7 +23,7 @@ public static class ShardServiceCollectionExtensions
     /// <param name="services">The service collection to add to.</param>
     /// <param name="name">The name of the work: 1 to 120 bytes of UTF-8, without a slash.</param>
     /// <param name="count">
-    /// The number of shards, at most <see cref="Shard.CountMax"/>. A process waits while an older one uses another count.
+    /// The number of shards, at most <see cref="Shard.CountMax"/>. A process waits until those with another count are gone.
     /// </param>
     public static IServiceCollection AddClusterShards<[DynamicallyAccessedMembers(
         DynamicallyAccessedMemberTypes.PublicConstructors)] T>(this IServiceCollection services, string name, int count)

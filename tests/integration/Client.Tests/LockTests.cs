@@ -1,7 +1,10 @@
+using System.Collections.Concurrent;
 using System.Threading.Channels;
 using Membership.V1;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Time.Testing;
 using Xunit;
 
 namespace Membership.Client.Tests;
@@ -297,6 +300,64 @@ public sealed class LockTests
         Assert.Equal((8UL, false), await work.NextAsync());
         await host.StopAsync();
         Assert.Equal((8UL, true), await work.NextAsync());
+    }
+
+    [Fact]
+    public async Task Singleton_that_ignores_its_cancellation_is_logged()
+    {
+        await using var daemon = await FakeDaemon.StartAsync();
+        var (time, singleton, log) = (new FakeTimeProvider(), new StubbornSingleton(), new WarningLog());
+        var builder = Host.CreateEmptyApplicationBuilder(null);
+        builder.Services.AddMembership(options => (options.Endpoint, options.TimeProvider) = (daemon.SocketPath, time));
+        builder.Services.AddSingleton(singleton).AddSingleton<ILoggerProvider>(log).AddClusterSingleton<StubbornSingleton>("mailer");
+        using var host = builder.Build();
+        await host.StartAsync();
+        var call = await NextCallAsync(daemon);
+        await call.GrantAsync(await call.NextRequestAsync(), 7);
+        await singleton.Started.Task.WaitAsync(TestTimeout);
+
+        var stopping = host.StopAsync();
+        Assert.True(SpinWait.SpinUntil(
+            () =>
+            {
+                time.Advance(TimeSpan.FromSeconds(1));
+                return log.Warnings.Any(static text => text.StartsWith("mailer was canceled 5 s ago", StringComparison.Ordinal));
+            },
+            TestTimeout));
+
+        singleton.End.SetResult();
+        await stopping;
+    }
+
+    private sealed class StubbornSingleton : IClusterSingleton
+    {
+        public TaskCompletionSource Started { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public TaskCompletionSource End { get; } = new();
+
+        public Task RunAsync(HeldLock held, CancellationToken cancellationToken)
+        {
+            Started.TrySetResult();
+            return End.Task;
+        }
+    }
+
+    private sealed class WarningLog : ILoggerProvider, ILogger
+    {
+        public ConcurrentQueue<string> Warnings { get; } = [];
+
+        public ILogger CreateLogger(string categoryName) => this;
+
+        public IDisposable? BeginScope<TState>(TState state)
+            where TState : notnull => null;
+
+        public bool IsEnabled(LogLevel logLevel) => logLevel == LogLevel.Warning;
+
+        public void Log<TState>(
+            LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter) =>
+            Warnings.Enqueue(formatter(state, exception));
+
+        public void Dispose() => Warnings.Clear();
     }
 
     /// <summary>Records each start and end of a worker, with its fencing token.</summary>

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Membership.Client;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
 using Xunit;
 
@@ -108,17 +109,63 @@ public sealed class ShardTests
     }
 
     [Fact]
-    public async Task Instance_with_another_count_waits_until_the_older_ones_have_stopped()
+    public async Task Instance_with_another_count_begins_as_soon_as_the_older_ones_have_stopped()
     {
         await using var cluster = await TestCluster.StartAsync(3);
         using var first = await StartHostAsync(cluster, 1, 2);
-        using var second = await StartHostAsync(cluster, 2, 6);
-        AssertShares("2 0 0");
+        using var canary = await StartHostAsync(cluster, 3, 6);
+        using var second = await StartHostAsync(cluster, 2, 2);
+        AssertShares("1 1 0");
 
         await first.StopAsync();
         await cluster.AdvanceAsync(FiveSeconds);
+        AssertShares("0 2 0");
+        await second.StopAsync();
+        await cluster.AdvanceAsync(FiveSeconds);
 
-        AssertShares("0 6 0");
+        AssertShares("0 0 6");
+    }
+
+    [Theory]
+    [InlineData(true, "4 0 0")]
+    [InlineData(false, "0 0 6")]
+    public async Task Instance_with_another_count_waits_30_s_for_one_that_has_lost_its_lease(bool returns, string shares)
+    {
+        await using var cluster = await TestCluster.StartAsync(3);
+        using var first = await StartHostAsync(cluster, 1, 4);
+        using var canary = await StartHostAsync(cluster, 3, 6);
+
+        cluster.Partition([1], [2, 3]);
+        await cluster.AdvanceAsync(5 * FiveSeconds);
+        AssertShares("0 0 0");
+        if (returns) cluster.Heal();
+        await cluster.AdvanceAsync(3 * FiveSeconds);
+
+        AssertShares(shares);
+    }
+
+    [Fact]
+    public async Task Slow_worker_delays_only_its_own_shard_after_a_lost_lease()
+    {
+        await using var cluster = await TestCluster.StartAsync(1);
+
+        // Virtual time would wait for the slow worker, so this host runs beside it.
+        using var host = CreateHost(cluster, 1, 4, static services => services
+            .RemoveAll(services.Single(static each => each.ImplementationInstance is TestApplication).ServiceType)
+            .Configure<MembershipClientOptions>(static options => options.ReconnectDelayMax = options.ReconnectDelayMin));
+        await host.StartAsync();
+        await cluster.WaitUntilAsync(() => _owners.Count == 4);
+        var cleanup = new TaskCompletionSource();
+        _cleanupOfFirstShard = cleanup.Task;
+
+        cluster.Crash(1);
+        cluster.Start(1);
+        await cluster.SettleAsync();
+        await cluster.WaitUntilAsync(() => _startingNodes.Count == 7);
+
+        cleanup.SetResult();
+        await cluster.WaitUntilAsync(() => _startingNodes.Count == 8 && _owners.Count == 4);
+        AssertShares("4 0 0");
     }
 
     [Theory]
@@ -140,12 +187,18 @@ public sealed class ShardTests
 
     private async Task<IHost> StartHostAsync(TestCluster cluster, int node, int count)
     {
-        var builder = Host.CreateEmptyApplicationBuilder(null);
-        builder.Services.AddSingleton(new Worker(this, node)).AddClusterShards<Worker>("index", count).UseTestCluster(cluster, node);
-        var host = builder.Build();
+        var host = CreateHost(cluster, node, count);
         await host.StartAsync();
         await cluster.AdvanceAsync(FiveSeconds);
         return host;
+    }
+
+    private IHost CreateHost(TestCluster cluster, int node, int count, Action<IServiceCollection>? configure = null)
+    {
+        var builder = Host.CreateEmptyApplicationBuilder(null);
+        builder.Services.AddSingleton(new Worker(this, node)).AddClusterShards<Worker>("index", count).UseTestCluster(cluster, node);
+        configure?.Invoke(builder.Services);
+        return builder.Build();
     }
 
     private sealed class Worker(ShardTests test, int node) : IShardWorker
