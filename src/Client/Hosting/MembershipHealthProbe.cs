@@ -21,6 +21,7 @@ internal sealed class MembershipHealthProbe(MembershipClient client, IOptions<Me
     private readonly Lock _gate = new();
     private long? _unreachableSince;
     private long? _inquorateSince;
+    private ulong? _lastEpoch;
 
     /// <summary>Queries the daemon and returns its response or the error, with the duration of any ongoing failure.</summary>
     public async Task<ProbeResult> ProbeAsync(CancellationToken cancellationToken)
@@ -28,13 +29,13 @@ internal sealed class MembershipHealthProbe(MembershipClient client, IOptions<Me
         try
         {
             var quorum = await client.GetQuorumAsync(cancellationToken).ConfigureAwait(false);
-            var problems = await client.Problems.ListAsync(cancellationToken).ConfigureAwait(false);
+            var status = await client.GetStatusAsync(cancellationToken).ConfigureAwait(false);
+            var problems = status.Problems.Select(ClusterProblem.FromProto).Where(static problem => !problem.IsHidden);
             lock (_gate)
             {
                 _unreachableSince = null;
                 return new ProbeResult(
-                    quorum, [.. problems.Where(static problem => !problem.IsHidden).Select(static problem => problem.Text)], null,
-                    TimeSpan.Zero, TrackFailureDuration(ref _inquorateSince, !quorum.Quorate));
+                    quorum, [.. problems.Select(static problem => problem.Text)], null, TimeSpan.Zero, TrackQuorum(quorum, status.TNs));
             }
         }
         catch (MembershipException failure)
@@ -49,6 +50,18 @@ internal sealed class MembershipHealthProbe(MembershipClient client, IOptions<Me
     // Health check loggers write the exception with all inner stack traces on every poll, so keep only the message and the reason.
     private static MembershipException WithoutStackTrace(MembershipException failure) =>
         new(failure.Reason, failure.Message) { ErrorCode = failure.ErrorCode, Metadata = failure.Metadata };
+
+    /// <summary>Dates a loss of quorum by the daemon's clock, because probes may be rare.</summary>
+    private TimeSpan TrackQuorum(Quorum quorum, long daemonNanoseconds)
+    {
+        if (quorum.Epoch > _lastEpoch) _inquorateSince = null;   // The node has had quorum since the last probe.
+        _lastEpoch = quorum.Epoch;
+        var observed = TrackFailureDuration(ref _inquorateSince, !quorum.Quorate);
+        var unchanged = TimeSpan.FromTicks((daemonNanoseconds - quorum.TNs) / TimeSpan.NanosecondsPerTick);
+        if (quorum is { Quorate: true } or { TNs: 0 } || unchanged <= observed) return observed;
+        _inquorateSince = _time.GetTimestamp() - (long)(unchanged.TotalSeconds * _time.TimestampFrequency);
+        return unchanged;
+    }
 
     private TimeSpan TrackFailureDuration(ref long? since, bool isFailing)
     {

@@ -170,10 +170,13 @@ internal sealed class FakeMembershipService(string incarnationId) : MembershipSe
         }
     }
 
+    /// <summary>The daemon's monotonic clock.</summary>
+    public long ClockNs { get; set; }
+
     public override Task<GetStatusResponse> GetStatus(GetStatusRequest request, ServerCallContext context) =>
         Failure is { } chosen ? throw chosen
         : StatusFailure is { } failure ? throw new RpcException(failure)
-        : Task.FromResult(new GetStatusResponse { Cluster = "fake", Boot = incarnationId, Problems = { Problems } });
+        : Task.FromResult(new GetStatusResponse { Cluster = "fake", Boot = incarnationId, Problems = { Problems }, TNs = ClockNs });
 
     public override async Task WatchViews(
         WatchViewsRequest request, IServerStreamWriter<WatchViewsResponse> responseStream, ServerCallContext context)

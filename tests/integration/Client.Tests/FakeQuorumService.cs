@@ -14,7 +14,7 @@ internal sealed class FakeQuorumService(string incarnationId) : QuorumService.Qu
 
     public bool FailsQueries { get; set; }
 
-    public void PublishQuorumState(bool quorate, ulong votes)
+    public void PublishQuorumState(bool quorate, ulong votes, ulong epoch = 0, long changedAtNs = 0)
     {
         lock (_gate)
         {
@@ -27,6 +27,8 @@ internal sealed class FakeQuorumService(string incarnationId) : QuorumService.Qu
                 VotesExpected = 3,
                 Reason = $"{votes} of 3 votes, need 2",
                 Revision = revision,
+                Epoch = epoch,
+                TNs = changedAtNs,
             });
             var changed = _changed;
             _changed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);

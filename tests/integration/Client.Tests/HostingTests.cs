@@ -84,6 +84,26 @@ public sealed class HostingTests
     }
 
     [Fact]
+    public async Task Rare_probes_count_the_grace_period_from_the_latest_loss_of_quorum()
+    {
+        const long Second = 1_000_000_000;
+        var time = new FakeTimeProvider();
+        await using var daemon = await FakeDaemon.StartAsync();
+        await using var provider = CreateServices(daemon, time).BuildServiceProvider();
+
+        daemon.Quorum.PublishQuorumState(false, 1, epoch: 1, changedAtNs: Second);
+        daemon.MembershipFake.ClockNs = 13 * Second;
+        Assert.Equal(HealthStatus.Unhealthy, (await RunHealthChecksAsync(provider)).Quorate);
+        daemon.Quorum.PublishQuorumState(false, 1, epoch: 1, changedAtNs: 13 * Second);
+        Assert.Equal(HealthStatus.Unhealthy, (await RunHealthChecksAsync(provider)).Quorate);
+
+        time.Advance(TimeSpan.FromSeconds(60));
+        daemon.Quorum.PublishQuorumState(false, 1, epoch: 2, changedAtNs: 72 * Second);
+        daemon.MembershipFake.ClockNs = 73 * Second;
+        Assert.Equal(HealthStatus.Degraded, (await RunHealthChecksAsync(provider)).Quorate);
+    }
+
+    [Fact]
     public async Task Unreachable_daemon_makes_health_checks_degraded_and_unhealthy_only_after_the_grace_period()
     {
         var time = new FakeTimeProvider();
