@@ -16,6 +16,9 @@ internal sealed class FakeDaemon
     /// <summary>Serves the managed configuration, or is null if the daemon lacks that service.</summary>
     public ConfigurationService.ConfigurationServiceBase? ManagedConfiguration { get; init; }
 
+    /// <summary>Serves checkpoints, or is null if the daemon lacks that service.</summary>
+    public CheckpointService.CheckpointServiceBase? Checkpoints { get; init; }
+
     /// <summary>Serves locks, or is null if the daemon lacks that service.</summary>
     public LockService.LockServiceBase? Locks { get; init; }
 
@@ -151,6 +154,7 @@ internal sealed class FakeDaemon
         if (Machines is not null) FencingService.BindService(binder, new FakeFencingService(this));
         if (OnGetHistory is not null) HistoryService.BindService(binder, new FakeHistoryService(this));
         if (ManagedConfiguration is not null) ConfigurationService.BindService(binder, ManagedConfiguration);
+        if (Checkpoints is not null) CheckpointService.BindService(binder, Checkpoints);
         if (Locks is not null) LockService.BindService(binder, Locks);
         if (OnSimulate is not null) WhatIfService.BindService(binder, new FakeWhatIfService(this));
     });

@@ -4,7 +4,6 @@ using Membership.Cli.Configuration;
 using Membership.Cli.Setup;
 using Membership.Cli.Status;
 using Membership.Client;
-using Membership.Client.Replicas;
 using Membership.Configuration;
 using Membership.Text;
 using Membership.V1;
@@ -103,7 +102,7 @@ internal static class BackupCommand
             return
             [
                 .. from checkpoint in await daemon.Checkpoints.ListAsync("", cancellationToken)
-                   where !checkpoint.Name.StartsWith(ReplicaNames.Prefix, StringComparison.Ordinal)
+                   where !Checkpoints.ReplicaLists.IsReserved(checkpoint.Name)
                    select new SavedCheckpoint(checkpoint.Name, checkpoint.Value.ToArray(), checkpoint.Version),
             ];
         }

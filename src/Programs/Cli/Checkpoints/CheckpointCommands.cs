@@ -13,7 +13,7 @@ internal static class CheckpointCommands
     private const int ListedCharactersMax = 40;
 
     public static Command[] CreateAll(CliHost host) =>
-        [CreateList(host), CreateGet(host), CreatePut(host), CreateDelete(host), CreateAcceptLoss(host)];
+        [CreateList(host), CreateGet(host), CreatePut(host), CreateDelete(host), PruneCommand.Create(host), CreateAcceptLoss(host)];
 
     private static Command CreateList(CliHost host)
     {
@@ -51,6 +51,7 @@ internal static class CheckpointCommands
                 var bytes = await ReadValueAsync(host, parse.GetRequiredValue(value), cancellationToken);
                 var found = await daemon.Checkpoints.GetAsync(key, cancellationToken);
                 ReplicaLists.ThrowIfReplicasAreListed(found);
+                ReplicaLists.ThrowIfReserved(key);
                 var expected = parse.GetValue(version) ?? found?.Version ?? 0;
                 var written = await daemon.Checkpoints.PutAsync(key, bytes, expected, parse.GetValue(token), cancellationToken);
                 context.WriteResult(() => CheckpointJson.From(written), $"stored {key} as version {written.Version}");

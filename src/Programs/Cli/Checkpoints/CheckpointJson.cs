@@ -36,6 +36,13 @@ internal sealed record CheckpointDeletionJson(string Deleted) : IJsonDocument
     JsonTypeInfo IJsonDocument.TypeInfo => CheckpointsJsonContext.Default.CheckpointDeletionJson;
 }
 
+/// <summary>The output of <c>mbr checkpoint prune</c>.</summary>
+/// <param name="Deleted">The names of the checkpoints.</param>
+internal sealed record CheckpointPruningJson(IEnumerable<string> Deleted) : IJsonDocument
+{
+    JsonTypeInfo IJsonDocument.TypeInfo => CheckpointsJsonContext.Default.CheckpointPruningJson;
+}
+
 /// <summary>The output of <c>mbr checkpoint accept-loss</c>.</summary>
 /// <param name="Accepted">False if checkpoints were available, so that nothing changed.</param>
 internal sealed record CheckpointLossJson(bool Accepted) : IJsonDocument
@@ -49,5 +56,6 @@ internal sealed record CheckpointLossJson(bool Accepted) : IJsonDocument
 [JsonSerializable(typeof(CheckpointJson))]
 [JsonSerializable(typeof(CheckpointListJson))]
 [JsonSerializable(typeof(CheckpointDeletionJson))]
+[JsonSerializable(typeof(CheckpointPruningJson))]
 [JsonSerializable(typeof(CheckpointLossJson))]
 internal sealed partial class CheckpointsJsonContext : JsonSerializerContext;

@@ -9,10 +9,19 @@ internal static class ReplicaLists
     /// <summary>Keeps <c>mbr checkpoint</c> from replacing a list of replicas, after which an empty one could win.</summary>
     public static void ThrowIfReplicasAreListed(Checkpoint? checkpoint)
     {
-        if (checkpoint?.Name.StartsWith(ReplicaNames.Prefix, StringComparison.Ordinal) is true
-            && TryParse(checkpoint) is { Replicas.Length: > 0 })
-            throw new CliException(ErrorCatalogue.StateListsReplicas, ("name", checkpoint.Name[ReplicaNames.Prefix.Length..]));
+        if (checkpoint is null || FindPrefix(checkpoint.Name) is not { } prefix || TryParse(checkpoint) is not { Replicas.Length: > 0 })
+            return;
+        var name = prefix == ReplicaNames.Prefix ? checkpoint.Name[prefix.Length..] : checkpoint.Name;
+        throw new CliException(ErrorCatalogue.StateListsReplicas, ("name", name));
     }
+
+    /// <summary>Keeps <c>mbr checkpoint</c> from writing a value with which a state could not start.</summary>
+    public static void ThrowIfReserved(string name)
+    {
+        if (FindPrefix(name) is { } prefix) throw new CliException(ErrorCatalogue.CheckpointNameReserved, ("prefix", prefix));
+    }
+
+    public static bool IsReserved(string name) => FindPrefix(name) is not null;
 
     public static ReplicaRecord? TryParse(Checkpoint? checkpoint)
     {
@@ -25,4 +34,7 @@ internal static class ReplicaLists
             return null;
         }
     }
+
+    private static string? FindPrefix(string name) =>
+        Array.Find([ReplicaNames.Prefix, ReplicaNames.CachePrefix], prefix => name.StartsWith(prefix, StringComparison.Ordinal));
 }

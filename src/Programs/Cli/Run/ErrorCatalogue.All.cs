@@ -26,6 +26,7 @@ internal static partial class ErrorCatalogue
         MalformedToken, InvitationUnreachable, WrongInvitation, TokenRejected, JoinFailed, InvitationExpired, CannotListenForJoin,
         HostInUse, SetupFailed, LoginDisabled, PageNotServed, CannotServePage, PageServerFailed,
         NoSuchCheckpoint, CheckpointConflict, CheckpointFenced, CheckpointsFull, CheckpointsUnavailable, CheckpointOutcomeUnknown,
+        CheckpointNameReserved, CheckpointInUse,
         NoSuchState, StateInUse, StateUnreadable, StateListsReplicas,
         NoFreeDemoPort, OtherMember, BadBackup, RestoreRefused, BackupLacksCheckpoints, InternalError,
     ];

@@ -32,4 +32,14 @@ internal static partial class ErrorCatalogue
         "the outcome is unknown: {detail}",
         "the change was sent, and may or may not take effect",
         "see mbr status, then mbr checkpoint list");
+
+    public static readonly ErrorEntry CheckpointNameReserved = new("MB1887", ExitCode.Failed,
+        "the value was not stored: names that begin with {prefix} are reserved",
+        "the SDK lists the replicas of a state in such a checkpoint, and could not start with another value",
+        "choose another name");
+
+    public static readonly ErrorEntry CheckpointInUse = new("MB1888", ExitCode.Failed,
+        "nothing was deleted: the lock of checkpoint {name} is in use",
+        "its holder would lose its position",
+        "narrow the pattern, or stop the application");
 }

@@ -33,7 +33,8 @@ public sealed class BackupTests(ITestOutputHelper output) : IDisposable
         await _hosts.AddAsync(3);
         await RunAsync(1, "key", "rotate");
         await RunAsync(1, "checkpoint", "put", "cursor", "saved", "--token", "9000000000000000000");
-        await RunAsync(1, "checkpoint", "put", "@state/prices", "replicas");
+        await using (var client = Client.MembershipClient.Create($"unix://{_hosts.PathOf(1, "api.sock")}"))
+            await client.Checkpoints.PutAsync("@state/prices", "replicas"u8.ToArray(), expectedVersion: 0);
         var committed = await File.ReadAllTextAsync(_hosts.FileOf(1));
         await File.AppendAllTextAsync(_hosts.FileOf(1), "# pending\n");
         await RunAsync(1, "cluster", "backup", Archive);
