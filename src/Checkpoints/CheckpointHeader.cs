@@ -13,17 +13,27 @@ namespace Membership.Checkpoints;
 internal sealed record CheckpointHeader(
     ulong Branch, ulong Era, ulong Author, ulong Step, IReadOnlyList<RecordVoters> Voters, WitnessGrantId Grant, ulong LastVersion)
 {
+    public const int CreationsMax = 64;
+
+    private const byte RestoredFlag = 1;
+    private const byte CreationsFlag = 2;
+
     /// <summary>Orders tables. Those with equal positions are equal.</summary>
     public (ulong Branch, ulong Era, ulong Author, ulong Step) Position => (Branch, Era, Author, Step);
 
     /// <summary>The table descends from a backup, so it has content even before it has voters (C8).</summary>
     public bool IsRestored { get; init; }
 
+    /// <summary>The ids of the latest creations, oldest first (C9). Empty before protocol version 7.</summary>
+    public IReadOnlyList<ulong> Creations { get; init; } = [];
+
     /// <summary>Whether clients may expect entries in the table.</summary>
     public bool IsUsed => Voters.Count > 0 || IsRestored;
 
     /// <summary>False for a backup's table as the restore has written it, which every other table outranks.</summary>
     public bool WasAdopted => Era > 0;
+
+    public CheckpointHeader WithCreation(ulong id) => this with { Creations = [.. Creations.TakeLast(CreationsMax - 1), id] };
 
     public void Write(StateWriter writer)
     {
@@ -34,15 +44,22 @@ internal sealed record CheckpointHeader(
         WriteVoters(writer, Voters);
         Grant.Write(writer);
         writer.WriteUInt64(LastVersion);
-        writer.WriteBoolean(IsRestored);
+        writer.WriteByte((byte)((IsRestored ? RestoredFlag : 0) | (Creations.Count > 0 ? CreationsFlag : 0)));
+        if (Creations.Count > 0) writer.WriteUInt16((ushort)Creations.Count);
+        for (var i = 0; i < Creations.Count; i++) writer.WriteUInt64(Creations[i]);
     }
 
-    public static CheckpointHeader Read(ref StateReader reader) => new(
-        reader.ReadUInt64(), reader.ReadUInt64(), reader.ReadUInt64(), reader.ReadUInt64(), ReadVoters(ref reader),
-        WitnessGrantId.Read(ref reader), reader.ReadUInt64())
+    public static CheckpointHeader Read(ref StateReader reader)
     {
-        IsRestored = reader.ReadBoolean(),
-    };
+        var header = new CheckpointHeader(
+            reader.ReadUInt64(), reader.ReadUInt64(), reader.ReadUInt64(), reader.ReadUInt64(), ReadVoters(ref reader),
+            WitnessGrantId.Read(ref reader), reader.ReadUInt64());
+        var flags = reader.ReadByte();
+        if (flags > (RestoredFlag | CreationsFlag)) reader.MarkFailed();
+        var creations = new ulong[(flags & CreationsFlag) == 0 ? 0 : reader.ReadCount(sizeof(ulong))];
+        for (var i = 0; i < creations.Length; i++) creations[i] = reader.ReadUInt64();
+        return header with { IsRestored = (flags & RestoredFlag) != 0, Creations = creations };
+    }
 
     public static void WriteVoters(StateWriter writer, IReadOnlyList<RecordVoters> all)
     {

@@ -5,12 +5,15 @@ using Membership.Totem;
 
 namespace Membership.Checkpoints;
 
-/// <summary>One node's part in keeping the checkpoints. docs/internals/protocol/checkpoints.md has the rules C1 to C8.</summary>
+/// <summary>One node's part in keeping the checkpoints. docs/internals/protocol/checkpoints.md has the rules C1 to C9.</summary>
 /// <remarks>It reads the other layers, and none of them waits for it. It sends and stores nothing until a client asks.</remarks>
 public sealed class CheckpointNode
 {
     /// <summary>How long a request may wait, and how long a disk may take before it counts as late.</summary>
     public static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
+
+    /// <summary>How long the status reports a wait for the first table after an application has asked.</summary>
+    private static readonly TimeSpan InterestPeriod = TimeSpan.FromMinutes(1);
 
     private readonly ViewMember _self;
     private readonly CheckpointCopy _copy;
@@ -21,6 +24,7 @@ public sealed class CheckpointNode
     private CheckpointView? _view;
     private QuorumState? _settledQuorum;
     private LogPosition _settledResources;
+    private Instant _wantedUntil;
     private bool _hasNews;
 
     /// <param name="stored">The table that an earlier incarnation last persisted, or null.</param>
@@ -34,7 +38,7 @@ public sealed class CheckpointNode
     /// <summary>The entries of this node's copy, which may be stale or not durable. For diagnosis only.</summary>
     public IReadOnlyList<CheckpointEntry> LocalEntries => _copy.Table?.Entries ?? [];
 
-    public Instant NextDeadline => _requests.NextDeadline;
+    public Instant NextDeadline => _view?.NextDeadline is { } own && own < _requests.NextDeadline ? own : _requests.NextDeadline;
 
     public long MalformedCount { get; private set; }
 
@@ -47,8 +51,8 @@ public sealed class CheckpointNode
     private bool IsNeededAfterRemoval => Quorum.Members.All(member => member.Node != _self.Node) && _copy.Table is { } table
         && (AreVotersChanging || table.Header.Voters.Any(voters => voters.Votes.Any(voter => voter.Node == _self.Node)));
 
-    /// <summary>Returns null if no checkpoint is known to have been written, unless this disk holds up the first one.</summary>
-    public CheckpointStatus? GetStatus(Instant now) => IsUsed || _view is { Evidence.IsUnused: false } || IsDiskLate(now)
+    /// <summary>Returns null if no checkpoint is known to have been written, unless the first one is held up.</summary>
+    public CheckpointStatus? GetStatus(Instant now) => IsUsed || _view is { Evidence.IsUnused: false } || IsFirstUseHeldUp(now)
         ? new CheckpointStatus(
             _copy.Table?.Entries.Count ?? 0, _copy.Table?.Bytes ?? 0, FindClusterWait() ?? _view?.FindWait(now, Quorum),
             IsDiskLate(now), _copy.WriteCount)
@@ -59,6 +63,7 @@ public sealed class CheckpointNode
     public void Request(Instant now, CheckpointRequest request, Action<CheckpointResult> done)
     {
         _hasNews = true;
+        if (request.Action is CheckpointAction.Get or CheckpointAction.Put) _wantedUntil = now + InterestPeriod;
         _requests.Add(now, request, done);
     }
 
@@ -84,13 +89,24 @@ public sealed class CheckpointNode
         if (message is null || ring != _regularView?.Id.Ring || Quorum.ProtocolVersion < ProtocolFeatures.Checkpoints) return;
         _hasNews = true;
         _view ??= new CheckpointView(_self, _regularView, _copy, _effects);
-        if (message is not CheckpointMessage.Request request) _view.OnMessage(sender, message);
-        else if (sender == _self.Node)
+        if (message is CheckpointMessage.Request request && sender == _self.Node)
         {
+            var before = _copy.Table;
             var (result, step) = _view.Apply(request.Body);
-            _requests.OnApplied(request.Number, result, step);
+            _requests.OnApplied(request, result, step, hasChangedTable: _copy.Table != before);
         }
-        else if (request.Body.Action is CheckpointAction.Put or CheckpointAction.Delete) _view.Apply(request.Body);
+        else _view.OnMessage(sender, message);
+    }
+
+    /// <summary>Handles what a member has passed to <see cref="ICheckpointEffects.SendTo"/>.</summary>
+    public void OnDatagram(NodeId sender, ReadOnlySpan<byte> payload)
+    {
+        if (CheckpointMessage.Decode(payload, out var ring) is not CheckpointMessage.Stored stored) MalformedCount++;
+        else if (ring == _regularView?.Id.Ring && _view is not null && Array.IndexOf(_view.Evidence.Members, sender) >= 0)
+        {
+            _hasNews = true;
+            _view.OnMessage(sender, stored);
+        }
     }
 
     /// <summary>Sends, stores and answers whatever is due. Returns false if nothing has happened since the last call.</summary>
@@ -103,6 +119,7 @@ public sealed class CheckpointNode
         (_hasNews, _settledQuorum, _settledResources) = (false, Quorum, _facts.ResourcePosition);
         if (FindClusterWait() is { } wait) _requests.FailUntil(Instant.Never, wait);
         else if (_regularView is { } view && IsQuorumCurrent) Advance(now, view);
+        if (now >= _view?.NextDeadline) _view.Suspend();
         if (now >= NextDeadline)
             _requests.FailUntil(now, _view?.FindLateDisks(Quorum) ?? new CheckpointWait(CheckpointWaitReason.ViewChange, []));
         if (_copy.BeginWrite(now) is { } stored) _effects.Persist(stored);
@@ -120,6 +137,9 @@ public sealed class CheckpointNode
         _requests.Answer(_view, Quorum);
         if (_requests.Count > 0) _requests.Send(_view, Quorum, _view.FindWait(now, Quorum));
     }
+
+    private bool IsFirstUseHeldUp(Instant now) => IsDiskLate(now)
+        || (now < _wantedUntil && _view?.FindWait(now, Quorum) is { Reason: CheckpointWaitReason.FirstTable });
 
     private bool IsDiskLate(Instant now) => _copy.WritingSince is { } since && now - since >= Patience;
 

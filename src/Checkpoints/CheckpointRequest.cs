@@ -26,6 +26,16 @@ public sealed record CheckpointRequest(CheckpointAction Action, string Name)
     /// <summary>The same in all attempts of one write; 0 if the client does not repeat it.</summary>
     public ulong WriteId { get; init; }
 
+    /// <summary>Identifies a creation that the table must remember (C9), or null. Only the sender's node sets it.</summary>
+    internal ulong? CreationId { get; init; }
+
+    internal bool IsChange => Action is CheckpointAction.Put or CheckpointAction.Delete;
+
+    /// <summary>Returns the request with a <see cref="CreationId"/>, if it is a creation that the client may repeat.</summary>
+    internal CheckpointRequest IdentifyCreation() => this is { Action: CheckpointAction.Put, ExpectedVersion: 0, WriteId: not 0 }
+        ? this with { CreationId = Name.Aggregate(WriteId, static (id, letter) => unchecked((id * 1_000_003) + letter)) }
+        : this;
+
     internal void Write(StateWriter writer)
     {
         writer.WriteByte((byte)Action);
@@ -34,6 +44,7 @@ public sealed record CheckpointRequest(CheckpointAction Action, string Name)
         writer.WriteUInt64(ExpectedVersion);
         writer.WriteUInt64(Token);
         writer.WriteUInt64(WriteId);
+        if (CreationId is { } id) writer.WriteUInt64(id);
     }
 
     internal static CheckpointRequest Read(ref StateReader reader) => new((CheckpointAction)reader.ReadByte(), reader.ReadString())
@@ -42,5 +53,6 @@ public sealed record CheckpointRequest(CheckpointAction Action, string Name)
         ExpectedVersion = reader.ReadUInt64(),
         Token = reader.ReadUInt64(),
         WriteId = reader.ReadUInt64(),
+        CreationId = reader.IsComplete ? null : reader.ReadUInt64(),
     };
 }

@@ -36,11 +36,14 @@ public sealed class CheckpointTable
             return null;
         var lastVersion = entries.Select(static entry => entry.Version).DefaultIfEmpty().Max();
         var header = new CheckpointHeader(0, 0, backupNumber, 0, [], default, lastVersion) { IsRestored = true };
-        return new CheckpointTable(header, entries, CountBytes(entries));
+        return Create(header, entries);
 
         static bool IsValid(CheckpointEntry entry) => Encoding.UTF8.GetByteCount(entry.Name) is > 0 and <= CheckpointEntry.NameBytesMax
             && entry.Value.Length <= CheckpointEntry.ValueBytesMax && entry.Version <= long.MaxValue;
     }
+
+    /// <param name="entries">Sorted by name.</param>
+    internal static CheckpointTable Create(CheckpointHeader header, CheckpointEntry[] entries) => new(header, entries, CountBytes(entries));
 
     internal static CheckpointTable CreateEmpty(ulong era) => new(new CheckpointHeader(0, 0, 0, 0, [], default, era << EraShift), [], 0);
 
@@ -71,6 +74,12 @@ public sealed class CheckpointTable
             ? [new CheckpointEntry(request.Name, request.Value, header.LastVersion, request.Token) { WriteId = request.WriteId }]
             : [];
         var bytes = Bytes - CountBytes(found) + CountBytes(written);
+        if (request.CreationId is { } creation)
+        {
+            if (Header.Creations.Contains(creation)) return Answer(CheckpointOutcome.Conflict, found);
+            header = header.WithCreation(creation);
+        }
+
         if (bytes > BytesMax) return Answer(CheckpointOutcome.Full, found);
         var at = index < 0 ? ~index : index;
         var table = new CheckpointTable(header, [.. _entries.AsSpan(0, at), .. written, .. _entries.AsSpan(at + found.Length)], bytes);
@@ -89,7 +98,7 @@ public sealed class CheckpointTable
         var header = CheckpointHeader.Read(ref reader);
         var entries = new CheckpointEntry[reader.ReadCount(3 * sizeof(ulong))];
         for (var i = 0; i < entries.Length; i++) entries[i] = CheckpointEntry.Read(ref reader);
-        return new CheckpointTable(header, entries, CountBytes(entries));
+        return Create(header, entries);
     }
 
     private static bool AsksForChange(CheckpointRequest request, CheckpointEntry? current) => request.Action switch

@@ -11,6 +11,7 @@ namespace Membership.Checkpoints;
 internal sealed class CheckpointView(ViewMember self, View view, CheckpointCopy copy, ICheckpointEffects effects)
 {
     private readonly CheckpointTransfer _transfer = new();
+    private readonly StoredStepReporter _reporter = new(view.Id.Ring, effects);
     private bool _hasReported;
     private bool _isAdopted;
     private bool _isProposingVoters;
@@ -26,6 +27,8 @@ internal sealed class CheckpointView(ViewMember self, View view, CheckpointCopy 
     public CheckpointTable? Table => _isAdopted ? copy.Table : null;
 
     public bool IsServing => Table is { Header.Voters.Count: > 0 };
+
+    public Instant NextDeadline => _reporter.NextDeadline;
 
     public bool HasAcceptedLoss => Table?.Header.Branch > (Evidence.Newest?.Branch ?? 0);
 
@@ -56,9 +59,10 @@ internal sealed class CheckpointView(ViewMember self, View view, CheckpointCopy 
                 : Evidence.FindMissingReporters(quorum))
         : null;
 
-    /// <summary>Sends a message. Only a request needs safe delivery, which proves that the view still existed (C2).</summary>
+    /// <summary>Sends a message. Only a read needs safe delivery, which proves that the view still existed (C2).</summary>
     public void Send(CheckpointMessage message) => effects.Submit(
-        message.Encode(view.Id.Ring), message is CheckpointMessage.Request ? DeliveryLevel.Safe : DeliveryLevel.Agreed);
+        message.Encode(view.Id.Ring),
+        message is CheckpointMessage.Request { Body.IsChange: false } ? DeliveryLevel.Safe : DeliveryLevel.Agreed);
 
     /// <summary>Executes a request, and returns the step that must be durable before the answer. Null if no table is in use.</summary>
     public (CheckpointResult Result, ulong? Step) Apply(CheckpointRequest request)
@@ -74,7 +78,13 @@ internal sealed class CheckpointView(ViewMember self, View view, CheckpointCopy 
         {
             case CheckpointMessage.Report report: Evidence.Add(sender, report); break;
             case CheckpointMessage.Start start: _start = start; break;
-            case CheckpointMessage.Stored stored when sender != self.Node: Evidence.StoredSteps[sender] = stored.Step; break;
+            case CheckpointMessage.Stored stored when sender != self.Node && !Evidence.HasStored(sender, stored.Step):
+                Evidence.StoredSteps[sender] = stored.Step;
+                break;
+            case CheckpointMessage.Request request:
+                if (request.Body.IsChange) Apply(request.Body);
+                if (Table is { } applied) _reporter.OnAwaited(sender, applied.Header.Step);
+                break;
             case CheckpointMessage.Grant grant:
                 (Evidence.MissedGrants[sender], _latestGrant) = (grant.LastWithoutSender, grant.Own);
                 RecordGrant();
@@ -104,11 +114,14 @@ internal sealed class CheckpointView(ViewMember self, View view, CheckpointCopy 
             return;
         }
 
-        ReportStored(table);
+        ReportStored(now, table, quorum);
         if (Evidence.Donor == self.Node) ProposeVoters(table, quorum);
         if (_awaitedDisks is not { } awaited || (IsServing && IsDurable(awaited.Step, quorum)))
             _awaitedDisks = IsServing && IsDurable(table.Header.Step, quorum) ? null : (table.Header.Step, now);
     }
+
+    /// <summary>Stops the timer while <see cref="Advance"/> cannot be called.</summary>
+    public void Suspend() => _reporter.Suspend();
 
     private void ReportGrant(QuorumState quorum)
     {
@@ -158,12 +171,12 @@ internal sealed class CheckpointView(ViewMember self, View view, CheckpointCopy 
         copy.Table = table.WithHeader(table.Header with { Step = table.Header.Step + 1, Grant = _latestGrant });
     }
 
-    private void ReportStored(CheckpointTable table)
+    private void ReportStored(Instant now, CheckpointTable table, QuorumState quorum)
     {
         if (copy.OnDisk?.Table.Header is not { } stored || stored.Era != table.Header.Era) return;
-        if (Evidence.HasStored(self.Node, stored.Step)) return;
         Evidence.StoredSteps[self.Node] = stored.Step;
-        if (view.Members.Count > 1) Send(new CheckpointMessage.Stored(stored.Step));
+        var mayUseDatagrams = quorum.ProtocolVersion >= ProtocolFeatures.DirectConfirmations;
+        if (view.Members.Count > 1) _reporter.Report(now, stored.Step, urgentStep: mayUseDatagrams ? _votersChangedAt : ulong.MaxValue);
     }
 
     /// <summary>

@@ -1,3 +1,4 @@
+using Membership.Links;
 using Membership.Totem;
 
 namespace Membership.Checkpoints;
@@ -7,6 +8,9 @@ public interface ICheckpointEffects
 {
     /// <summary>Multicasts a message on the quorum service. It is always accepted, but a view change may discard it.</summary>
     void Submit(ReadOnlySpan<byte> payload, DeliveryLevel level);
+
+    /// <summary>Sends a datagram to a member's <see cref="CheckpointNode.OnDatagram"/>. It may be lost or reordered.</summary>
+    void SendTo(NodeId member, ReadOnlySpan<byte> payload);
 
     /// <summary>Persists the table, and then calls <see cref="CheckpointNode.OnPersisted"/>. At most one write is in progress.</summary>
     void Persist(StoredCheckpoints stored);

@@ -15,6 +15,9 @@ internal sealed class PendingCheckpointRequests
     private readonly Queue<Pending> _sent = new();
     private readonly Queue<(Pending Pending, CheckpointResult Result, ulong? Step)> _applied = new();
     private ulong _lastNumber;
+    private ulong _unprovenUpTo;   // the last refused change, whose answer needs a safe message that was sent after its arrival (C2)
+    private ulong _provingUpTo;
+    private ulong _provenUpTo;
     private int _undeliveredCount;   // includes requests that have expired
 
     public int Count => _unsent.Count + _sent.Count + _applied.Count;
@@ -33,6 +36,7 @@ internal sealed class PendingCheckpointRequests
     /// <summary>Sends or refuses the waiting requests in order, as far as the view allows.</summary>
     public void Send(CheckpointView view, QuorumState quorum, CheckpointWait? wait)
     {
+        if (_unprovenUpTo > _provingUpTo) Send(view, _provingUpTo = ++_lastNumber, new CheckpointRequest(CheckpointAction.Get, ""));
         var isUndecided = view.IsUndecided(quorum);
         while (_unsent.TryPeek(out var next))
         {
@@ -51,23 +55,28 @@ internal sealed class PendingCheckpointRequests
                 return;
             }
 
-            if (!(view.IsServing || isUnused) || _undeliveredCount == UndeliveredMax) return;
-            next.MayHaveEffect |= next.Request.Action is CheckpointAction.Put or CheckpointAction.Delete;
-            _undeliveredCount++;
+            if (!(view.IsServing || isUnused) || _undeliveredCount >= UndeliveredMax) return;
+            next.MayHaveEffect |= next.Request.IsChange;
             _sent.Enqueue(_unsent.Dequeue());
-            view.Send(new CheckpointMessage.Request(next.Number, next.Request));
+            var identifies = quorum.ProtocolVersion >= ProtocolFeatures.RememberedCreations;
+            Send(view, next.Number, identifies ? next.Request.IdentifyCreation() : next.Request);
         }
     }
 
-    public void OnApplied(ulong number, CheckpointResult result, ulong? step)
+    public void OnApplied(CheckpointMessage.Request request, CheckpointResult result, ulong? step, bool hasChangedTable)
     {
         _undeliveredCount--;
-        if (_sent.TryPeek(out var oldest) && oldest.Number == number) _applied.Enqueue((_sent.Dequeue(), result, step));
+        if (!request.Body.IsChange) _provenUpTo = Math.Max(_provenUpTo, request.Number);
+        if (!_sent.TryPeek(out var oldest) || oldest.Number != request.Number) return;
+        _applied.Enqueue((_sent.Dequeue(), result, step));
+        oldest.HasChangedTable = hasChangedTable;
+        if (request.Body.IsChange && !hasChangedTable) _unprovenUpTo = request.Number;
     }
 
     public void Answer(CheckpointView view, QuorumState quorum)
     {
-        while (_applied.TryPeek(out var next) && (next.Step is not { } step || view.IsDurable(step, quorum)))
+        while (_applied.TryPeek(out var next) && (next.Pending.HasChangedTable || next.Pending.Number <= _provenUpTo)
+            && (next.Step is not { } step || view.IsDurable(step, quorum)))
         {
             _applied.Dequeue();
             next.Pending.Done(next.Result with { IsLossAccepted = next.Pending.HasAskedToStart && view.HasAcceptedLoss });
@@ -77,7 +86,7 @@ internal sealed class PendingCheckpointRequests
     /// <summary>Fails the requests that have caused a message in the view. The others wait for the next view.</summary>
     public void OnViewEnded()
     {
-        _undeliveredCount = 0;
+        (_undeliveredCount, _unprovenUpTo, _provingUpTo, _provenUpTo) = (0, 0, 0, 0);
         while (Count > _unsent.Count || (_unsent.TryPeek(out var next) && next.HasAskedToStart))
             TakeOldest().Fail(new CheckpointWait(CheckpointWaitReason.ViewChange, []));
     }
@@ -88,6 +97,12 @@ internal sealed class PendingCheckpointRequests
         while (Count > 0 && NextDeadline <= deadline) TakeOldest().Fail(wait);
     }
 
+    private void Send(CheckpointView view, ulong number, CheckpointRequest request)
+    {
+        _undeliveredCount++;
+        view.Send(new CheckpointMessage.Request(number, request));
+    }
+
     private Pending TakeOldest() => _applied.Count > 0 ? _applied.Dequeue().Pending : (_sent.Count > 0 ? _sent : _unsent).Dequeue();
 
     private sealed record Pending(ulong Number, CheckpointRequest Request, Instant Deadline, Action<CheckpointResult> Done)
@@ -95,6 +110,8 @@ internal sealed class PendingCheckpointRequests
         public bool HasAskedToStart { get; set; }
 
         public bool MayHaveEffect { get; set; }
+
+        public bool HasChangedTable { get; set; }
 
         public void Fail(CheckpointWait wait) =>
             Done(new CheckpointResult(MayHaveEffect ? CheckpointOutcome.Unknown : CheckpointOutcome.Unavailable, []) { Wait = wait });

@@ -9,8 +9,7 @@ public sealed record StoredCheckpoints(CheckpointTable Table, bool IsMarked)
     public byte[] Encode()
     {
         var writer = new StateWriter();
-        Table.Write(writer);
-        writer.WriteBoolean(IsMarked);
+        Write(writer);
         return writer.ToArray();
     }
 
@@ -18,7 +17,15 @@ public sealed record StoredCheckpoints(CheckpointTable Table, bool IsMarked)
     public static StoredCheckpoints? Decode(ReadOnlySpan<byte> bytes)
     {
         var reader = new StateReader(bytes);
-        var stored = new StoredCheckpoints(CheckpointTable.Read(ref reader), reader.ReadBoolean());
+        var stored = Read(ref reader);
         return reader.IsComplete ? stored : null;
     }
+
+    internal void Write(StateWriter writer)
+    {
+        Table.Write(writer);
+        writer.WriteBoolean(IsMarked);
+    }
+
+    internal static StoredCheckpoints Read(ref StateReader reader) => new(CheckpointTable.Read(ref reader), reader.ReadBoolean());
 }

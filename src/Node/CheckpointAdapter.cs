@@ -18,6 +18,8 @@ internal sealed class CheckpointAdapter(LayerEffectRouter router, ResourceTableA
 
     public void Submit(ReadOnlySpan<byte> payload, DeliveryLevel level) => router.SubmitCheckpointMessage(payload, level);
 
+    public void SendTo(NodeId member, ReadOnlySpan<byte> payload) => router.SendCheckpointDatagram(member, payload);
+
     public void Persist(StoredCheckpoints stored) => router.PersistCheckpoints(stored);
 
     public void EraBegan(ulong era) => router.EraBegan(era);

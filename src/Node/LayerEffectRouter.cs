@@ -171,8 +171,16 @@ internal sealed class LayerEffectRouter(
 
     public void SubmitClusterStop() => EnqueueControlMessage(RingServiceId.ClusterStop, [0]);
 
+    public void SubmitLockRecoveryNotice() => EnqueueControlMessage(RingServiceId.LockRecovery, [0]);
+
     public void SubmitCheckpointMessage(ReadOnlySpan<byte> payload, DeliveryLevel level) =>
         EnqueueControlMessage(RingServiceId.Quorum, payload, level);
+
+    public void SendCheckpointDatagram(NodeId member, ReadOnlySpan<byte> payload)
+    {
+        links.SendTo(_now, member, payload, this);
+        links.Flush(this);
+    }
 
     public void PersistCheckpoints(StoredCheckpoints stored) => _host.PersistCheckpoints(stored);
 
@@ -299,6 +307,7 @@ internal sealed class LayerEffectRouter(
     {
         while (_peerUpdates.TryDequeue(out var item)) ApplyPeerUpdate(item);
         if (PromisePacket.TryRead(frame, out var promise)) Promises.OnPacket(_now, new ViewMember(from, incarnation.ShortId), promise);
+        else if (frame is [QuorumServiceRanges.Checkpoints, ..]) Checkpoints?.OnDatagram(from, frame);
         else totem.OnPacket(_now, from, incarnation, frame, this);
     }
 
@@ -354,6 +363,9 @@ internal sealed class LayerEffectRouter(
                 break;
             case RingServiceId.ProblemReports: _host.Observer.ProblemReportReceived(delivery.Sender, payload); break;
             case RingServiceId.HostMessages: _host.Observer.HostMessageReceived(delivery.Sender, payload); break;
+            case RingServiceId.LockRecovery:
+                if (delivery.Sender != self) tables.OfType<LockTableAdapter>().Single().OnPeerRecovering();
+                break;
             case RingServiceId.ClusterStop:
                 ClusterStopMembers = totem.View?.Members ?? [];
                 _host.Observer.ClusterStopRequested(delivery.Sender);
@@ -384,6 +396,7 @@ internal sealed class LayerEffectRouter(
         if (!view.IsTransitional)
         {
             DropControlMessages(RingServiceId.Quorum);
+            DropControlMessages(RingServiceId.LockRecovery);
             _withheldTableReports.Clear();
         }
 

@@ -11,6 +11,7 @@ internal struct LockRecovery
     private Instant? _endsAt;
     private Instant _clientsReturnBy;
     private bool _awaitsTable;
+    private bool _hasRecoveringPeer;
 
     public readonly bool IsActive => _endsAt is not null;
 
@@ -20,10 +21,13 @@ internal struct LockRecovery
     public void BeginAfterRestart(Instant now, bool hasOtherMembers) =>
         (_endsAt, _clientsReturnBy, _awaitsTable) = (Instant.Never, now + ReconnectTime, hasOtherMembers);
 
+    /// <summary>Notes that the other members' table is as incomplete as an own one would be.</summary>
+    public void OnPeerRecovering() => _hasRecoveringPeer = true;
+
     /// <summary>Ends the recovery of a restarted daemon whose first table shows that the other members have kept granting locks.</summary>
     public void OnCurrentTable(bool isInUse)
     {
-        if (_awaitsTable && isInUse) _endsAt = null;
+        if (_awaitsTable && isInUse && !_hasRecoveringPeer) _endsAt = null;
         _awaitsTable = false;
     }
 

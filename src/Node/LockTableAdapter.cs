@@ -59,6 +59,16 @@ internal sealed class LockTableAdapter : TableAdapter, ILockEffects
     /// <summary>Reports a restarted daemon's first quorum. It cannot know yet whether any member has kept the table.</summary>
     public void BeginRecovery(Instant now, bool hasOtherMembers) => _recovery.BeginAfterRestart(now, hasOtherMembers);
 
+    public void OnPeerRecovering() => _recovery.OnPeerRecovering();
+
+    /// <summary>The notice precedes this node's state report, so a joining node has it before it has the table.</summary>
+    public override void OnView(Instant now, View view, QuorumState quorum, Instant lastToken)
+    {
+        if (_recovery.IsActive && !view.IsTransitional && quorum.ProtocolVersion >= ProtocolFeatures.RecoveryNotices)
+            Router.SubmitLockRecoveryNotice();
+        base.OnView(now, view, quorum, lastToken);
+    }
+
     public override void OnTick(Instant now)
     {
         base.OnTick(now);

@@ -27,4 +27,7 @@ public static class RingServiceId
     /// client has asked for, its answer, or an action of the web page for the other members' histories. They are never repeated.
     /// </remarks>
     public const byte HostMessages = 6;
+
+    /// <summary>Reports that the sender's lock table may still lack clients after an outage. The payload is ignored.</summary>
+    public const byte LockRecovery = 7;
 }

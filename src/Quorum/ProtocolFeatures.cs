@@ -95,6 +95,18 @@ public static class ProtocolFeatures
     /// <summary>When two histories merge, the later operator command for each resource, server and node prevails.</summary>
     public const uint MergedCommands = ProtocolVersions.V7;
 
+    /// <summary>A node stores a small change of its checkpoints in a log, without the rest of the table.</summary>
+    public const uint CheckpointLog = ProtocolVersions.V7;
+
+    /// <summary>A node confirms a stored checkpoint to the client's node in a datagram, ahead of the ring.</summary>
+    public const uint DirectConfirmations = ProtocolVersions.V7;
+
+    /// <summary>The checkpoints remember their latest creations, so that a repeated one does not undo a deletion.</summary>
+    public const uint RememberedCreations = ProtocolVersions.V7;
+
+    /// <summary>A node whose lock table may still lack clients reports that to each new view.</summary>
+    public const uint RecoveryNotices = ProtocolVersions.V7;
+
     /// <summary>A file is not activated if an operator has set the votes of all its nodes to zero.</summary>
     public const uint LastVoteInFiles = ProtocolVersions.V7;
 

@@ -344,7 +344,7 @@ public sealed class TestCluster : IAsyncDisposable
         return from == to || (_world.Nodes[to].IsUp && !_world.IsRouteBlocked(from, to) && !_world.IsRouteBlocked(to, from));
     }
 
-    private TestNode GetNode(int node) =>
+    internal TestNode GetNode(int node) =>
         node >= 1 && node <= _world.Nodes.Count
             ? _world.Nodes[node - 1]
             : throw new ArgumentOutOfRangeException(nameof(node), node, $"nodes are numbered 1 to {_world.Nodes.Count}");

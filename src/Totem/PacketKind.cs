@@ -1,7 +1,7 @@
 namespace Membership.Totem;
 
 /// <summary>The type of a ring protocol packet, stored in its first byte.</summary>
-/// <remarks>The kinds from 32 on belong to promises, which the ring never sees.</remarks>
+/// <remarks>Kind 14 belongs to checkpoints, and the kinds from 32 on to promises. The ring never sees them.</remarks>
 internal enum PacketKind : byte
 {
     /// <summary>The ring's circulating token.</summary>

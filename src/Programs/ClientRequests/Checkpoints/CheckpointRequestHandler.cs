@@ -84,6 +84,9 @@ public abstract class CheckpointRequestHandler : CheckpointService.CheckpointSer
         CheckpointOutcome.Fenced => RichError.Of(
             StatusCode.FailedPrecondition, "CHECKPOINT_FENCED",
             $"checkpoint {request.Name} has token {result.Entries[0].Token}, which is higher than {request.Token}.").ToException(),
+        CheckpointOutcome.Conflict when result.Entries is [] && request.ExpectedVersion == 0 => RichError.Of(
+            StatusCode.Aborted, "CHECKPOINT_CONFLICT",
+            $"an earlier attempt has created checkpoint {request.Name}, and it has been deleted since.").ToException(),
         CheckpointOutcome.Conflict => RichError.Of(
             StatusCode.Aborted, "CHECKPOINT_CONFLICT",
             $"checkpoint {request.Name} {(result.Entries is [var found] ? $"has version {found.Version}" : "does not exist")}, "

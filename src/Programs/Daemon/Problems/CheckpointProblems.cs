@@ -16,7 +16,8 @@ internal static class CheckpointProblems
             var (cause, remedy) = CheckpointSentences.Describe(wait, facts.NameOf);
             yield return new Problem(
                 ProblemKind.CheckpointsUnavailable, facts.Configuration.ClusterName, $"Checkpoints are unavailable, because {cause}.",
-                remedy);
+                remedy)
+            { IsObservedLocally = wait.Reason == CheckpointWaitReason.FirstTable };   // only the node that was asked knows of it
         }
 
         if (status.Bytes >= AlmostFullBytes)
@@ -24,7 +25,7 @@ internal static class CheckpointProblems
             yield return new Problem(
                 ProblemKind.CheckpointsAlmostFull, facts.Configuration.ClusterName,
                 $"Checkpoints use over 90 % of their {CheckpointTable.BytesMax / 1024} KiB, beyond which writes are refused.",
-                "Delete those that no application needs, such as the cursors of an earlier shard count.");
+                "Delete those that no application needs, such as the cursors of an earlier shard count: mbr checkpoint prune.");
         }
 
         if (status.IsNeededAfterRemoval)

@@ -7,8 +7,8 @@ namespace Membership.Daemon.State;
 
 /// <summary>The file <c>checkpoints</c>. It is allocated once and then overwritten, so a write costs one fdatasync.</summary>
 /// <remarks>
-/// Generations alternate between two pairs of slots, so a torn write leaves the previous one. Each fills both slots of its pair, because
-/// damage to a single copy would look like a torn write, and silently undo an acknowledged one.
+/// Whole tables alternate between two pairs of slots, so a torn write leaves the previous one. Each fills both slots of its pair, because
+/// damage to a single copy would look like a torn write, and silently undo an acknowledged one. Small changes go to the log behind them.
 /// </remarks>
 internal sealed class CheckpointFile(string directory)
 {
@@ -16,17 +16,27 @@ internal sealed class CheckpointFile(string directory)
     public const int SlotBytes = CheckpointTable.BytesMax + (8 * 1024);
 
     private const int SlotCount = 4;
-    private const int PageBytes = 4096;
 
     /// <summary>The file must not take the last space from the state without which the daemon stops.</summary>
     private const long FreeBytesToCreateMin = 4 * 1024 * 1024;
 
-    private static readonly StateFileFormat<StoredCheckpoints> Format =
-        new("MBRCHKP1", static stored => stored.Encode(), StoredCheckpoints.Decode) { BytesMax = SlotBytes };
+    private static readonly StateFileFormat<StoredCheckpoints> FormatWithoutLog = CreateFormat("MBRCHKP1");
+    private static readonly StateFileFormat<StoredCheckpoints> FormatWithLog = CreateFormat("MBRCHKP2");
 
+    private readonly CheckpointLog _log = new(SlotCount * SlotBytes);
+    private volatile bool _mayAddLog;
+    private bool _hasLog;
     private ulong _generation;
+    private ulong _slotGeneration;
+    private int _nextPair;
+
+    /// <summary>What this run has last written. Its first write is a whole table, because a crash may have left a single copy.</summary>
+    private CheckpointTable? _written;
 
     public string Path { get; } = System.IO.Path.Join(directory, "checkpoints");
+
+    /// <summary>Allows the log, once release 0.2.0, which cannot read it, refuses the state directory. Callable from any thread.</summary>
+    public void AllowLog() => _mayAddLog = true;
 
     /// <summary>Returns the newest table, or null if there is no file.</summary>
     /// <exception cref="IOException">The file is unreadable. The next write replaces it.</exception>
@@ -35,47 +45,44 @@ internal sealed class CheckpointFile(string directory)
         using var file = Open();
         if (file is null) return null;
         Sync(file);   // the previous daemon may have died before it could flush its last write
-        var slots = Enumerable.Range(0, SlotCount).Select(index => ReadSlot(file, index)).ToArray();
-        if (slots is [null, _, null, _] or [_, null, _, null]) throw new IOException($"{Path} is truncated or unreadable");
-        StoredCheckpoints? newest = null;
-        foreach (var slot in slots)
-        {
-            if (Format.TryDecode(slot, out var generation, out var stored) && generation > _generation)
-                (_generation, newest) = (generation, stored);
-        }
+        var (newest, generation, pair, hasLog) = ReadSlots(file);
+        var records = _log.Read(file, out var isLogComplete);
+        if (hasLog && !isLogComplete) throw new IOException($"{Path} is truncated or unreadable");
+        while (hasLog && records.TryGetValue(generation + 1, out var changes) && CheckpointChanges.Apply(newest.Table, changes) is { } next)
+            (newest, generation) = (next, generation + 1);
 
-        return newest ?? throw new IOException($"{Path} is damaged");
+        // Only a completed write has a successor.
+        if (records.Keys.LastOrDefault() > generation) throw new IOException($"{Path} is damaged");
+        (_generation, _nextPair, _hasLog) = (generation, 1 - pair, hasLog);
+        return newest;
     }
 
-    /// <summary>Returns once the table is durable. After a failure it may be called again.</summary>
+    /// <summary>Returns once the table is durable. After a failure it may be called again with the same table.</summary>
     /// <exception cref="IOException">The file cannot be written.</exception>
     /// <exception cref="UnauthorizedAccessException">The file cannot be created.</exception>
     public void Write(StoredCheckpoints stored)
     {
-        var content = Format.Encode(_generation + 1, stored);
-        var slot = new byte[sizeof(uint) + content.Length];
-        BinaryPrimitives.WriteInt32LittleEndian(slot, content.Length);
-        content.CopyTo(slot, sizeof(uint));
         using var file = _generation == 0 ? null : Open();
-        if (file is null) Create(slot);
+        if (file is not null && TryWriteChanges(file, stored)) Sync(file);
         else
         {
-            WritePair(file, slot);
-            Sync(file);
+            if (file is null) Create(stored);
+            else Overwrite(file, stored);
+            (_slotGeneration, _nextPair) = (_generation + 1, 1 - _nextPair);
         }
 
-        _generation++;
+        (_generation, _written) = (_generation + 1, stored.Table);
     }
 
-    /// <summary>Returns null if the disk does not deliver the slot, which its other copy makes up for.</summary>
-    private static byte[]? ReadSlot(SafeFileHandle file, long index)
+    /// <summary>Reads a length and that many bytes. Returns null if the disk does not deliver them.</summary>
+    public static byte[]? ReadFrame(SafeFileHandle file, long offset, int bytesMax)
     {
         try
         {
             Span<byte> length = stackalloc byte[sizeof(uint)];
-            if (RandomAccess.Read(file, length, index * SlotBytes) != length.Length) return null;
-            var content = new byte[Math.Min(BinaryPrimitives.ReadUInt32LittleEndian(length), SlotBytes - sizeof(uint))];
-            return RandomAccess.Read(file, content, (index * SlotBytes) + length.Length) == content.Length ? content : null;
+            if (RandomAccess.Read(file, length, offset) != length.Length) return null;
+            var content = new byte[Math.Min(BinaryPrimitives.ReadUInt32LittleEndian(length), bytesMax - sizeof(uint))];
+            return RandomAccess.Read(file, content, offset + length.Length) == content.Length ? content : null;
         }
         catch (IOException)
         {
@@ -83,25 +90,65 @@ internal sealed class CheckpointFile(string directory)
         }
     }
 
-    private void Create(byte[] slot)
+    private static StateFileFormat<StoredCheckpoints> CreateFormat(string magic) =>
+        new(magic, static stored => stored.Encode(), StoredCheckpoints.Decode) { BytesMax = SlotBytes };
+
+    private (StoredCheckpoints Stored, ulong Generation, int Pair, bool HasLog) ReadSlots(SafeFileHandle file)
+    {
+        var slots = Enumerable.Range(0, SlotCount).Select(index => ReadFrame(file, index * SlotBytes, SlotBytes)).ToArray();
+        if (slots is [null, _, null, _] or [_, null, _, null]) throw new IOException($"{Path} is truncated or unreadable");
+        (StoredCheckpoints, ulong Generation, int, bool)? newest = null;
+        for (var index = 0; index < SlotCount; index++)
+        {
+            var hasLog = FormatWithLog.TryDecode(slots[index], out var generation, out var stored);
+            if (!hasLog) FormatWithoutLog.TryDecode(slots[index], out generation, out stored);
+            if (stored is not null && generation > (newest?.Generation ?? 0)) newest = (stored, generation, index % 2, hasLog);
+        }
+
+        return newest ?? throw new IOException($"{Path} is damaged");
+    }
+
+    private bool TryWriteChanges(SafeFileHandle file, StoredCheckpoints stored) =>
+        _hasLog && _written is not null && _generation - _slotGeneration < CheckpointLog.RecordCount
+        && _log.TryWrite(file, _generation + 1, CheckpointChanges.Encode(_written, stored));
+
+    private void Overwrite(SafeFileHandle file, StoredCheckpoints stored)
+    {
+        _written = null;   // a repetition must replace what this attempt leaves in the slots
+        if (!_hasLog && _mayAddLog && DiskSpace.GetFreeBytes(directory) >= FreeBytesToCreateMin)
+        {
+            _log.Allocate(file);
+            Sync(file);
+            _hasLog = true;
+        }
+
+        WritePair(file, stored);
+        Sync(file);
+    }
+
+    private void Create(StoredCheckpoints stored)
     {
         if (DiskSpace.GetFreeBytes(directory) < FreeBytesToCreateMin) throw new IOException($"too little space to create {Path}");
+        (_generation, _nextPair, _hasLog) = (0, 0, false);
         new AtomicFile(Path, Durability.PowerLoss) { Mode = AtomicFile.OwnerOnly, BeforeRename = Fill }.Write([]);
 
         void Fill(FileStream file)
         {
             // One large write would be cached in large folios, and each later flush would write a whole one.
-            var page = new byte[PageBytes];
-            for (var written = 0; written < SlotCount * SlotBytes; written += PageBytes) file.Write(page);
-            WritePair(file.SafeFileHandle, slot);
+            var page = new byte[CheckpointLog.PageBytes];
+            for (var written = 0; written < SlotCount * SlotBytes; written += page.Length) file.Write(page);
+            WritePair(file.SafeFileHandle, stored);
         }
     }
 
-    private void WritePair(SafeFileHandle file, byte[] slot)
+    private void WritePair(SafeFileHandle file, StoredCheckpoints stored)
     {
-        var first = (long)(_generation % 2);
-        RandomAccess.Write(file, slot, first * SlotBytes);
-        RandomAccess.Write(file, slot, (first + 2) * SlotBytes);
+        var content = (_hasLog ? FormatWithLog : FormatWithoutLog).Encode(_generation + 1, stored);
+        var slot = new byte[sizeof(uint) + content.Length];
+        BinaryPrimitives.WriteInt32LittleEndian(slot, content.Length);
+        content.CopyTo(slot, sizeof(uint));
+        RandomAccess.Write(file, slot, _nextPair * SlotBytes);
+        RandomAccess.Write(file, slot, (_nextPair + 2) * SlotBytes);
     }
 
     private SafeFileHandle? Open()

@@ -30,7 +30,30 @@ public sealed class CheckpointTests
 
         AssertWaits(Put(0, 1), CheckpointWaitReason.FirstTable, 2);
         Assert.All(Hosts, static host => Assert.Null(host.CheckpointsOnDisk));
+        Assert.Equal(CheckpointWaitReason.FirstTable, Hosts[0].Node?.Checkpoints.GetStatus(Hosts[0].LocalTime)?.Wait?.Reason);
+
+        // Without an application that asks, the wait is no problem.
+        _cluster.Advance(61 * Second);
+        CheckpointCluster.Ask(_cluster.World, Hosts[0], new CheckpointRequest(CheckpointAction.List, ""));
         Assert.All(Hosts, static host => Assert.Null(host.Node?.Checkpoints.GetStatus(host.LocalTime)));
+    }
+
+    [Theory]
+    [InlineData(ProtocolVersions.V6, CheckpointOutcome.Done)]
+    [InlineData(ProtocolVersions.V7, CheckpointOutcome.Conflict)]
+    public void A_repeated_creation_does_not_undo_a_deletion_once_all_nodes_are_upgraded(uint version, CheckpointOutcome expected)
+    {
+        _cluster = new CheckpointCluster(new SimulatedClusterOptions { NodeCount = 3 });
+        Hosts[2].SupportedProtocolVersion = version;
+        Then(_cluster.StartAll);
+        var creation = new CheckpointRequest(CheckpointAction.Put, "a") { WriteId = 7 };
+        CheckpointCluster.Ask(_cluster.World, Hosts[0], creation);
+        var deletion = new CheckpointRequest(CheckpointAction.Delete, "a") { ExpectedVersion = Put(1, 2).Entries[0].Version, Token = 5 };
+        Assert.Equal(CheckpointOutcome.Done, CheckpointCluster.Ask(_cluster.World, Hosts[1], deletion).Outcome);
+        _cluster.CutPower();
+        Then(_cluster.StartAll);
+
+        Assert.Equal(expected, CheckpointCluster.Ask(_cluster.World, Hosts[2], creation).Outcome);
     }
 
     [Fact]
