@@ -63,6 +63,21 @@ public sealed class CheckpointTests
         Assert.Equal(first.Version + 1, second.Version);
     }
 
+    [Fact(Timeout = 120_000)]
+    public async Task A_stopped_state_starts_again_after_an_application_has_filled_the_table()
+    {
+        await using var cluster = await TestCluster.StartAsync(1);
+        var client = cluster.Client(1);
+        await (await client.ReplicateDictionaryAsync("prices", ValueCodec.Bytes)).DisposeAsync();
+        for (int size = Checkpoint.ValueBytesMax, name = 0; size > 0; name++)
+        {
+            if (await Record.ExceptionAsync(() => client.Checkpoints.PutAsync($"{name}", new byte[size], 0)) is not null) size /= 2;
+        }
+
+        await using var prices = await client.ReplicateDictionaryAsync("prices", ValueCodec.Bytes);
+        Assert.True(await prices.TryAddAsync("a", One));
+    }
+
     private static async Task AssertFailsAsync(CheckpointError expected, Task call) =>
         Assert.Equal(expected, (await Assert.ThrowsAsync<CheckpointException>(() => call)).Error);
 }
