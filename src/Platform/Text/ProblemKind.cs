@@ -455,7 +455,7 @@ public sealed record ProblemKind(string Name, IReadOnlyList<ProblemSeverity> Lev
     public static readonly ProblemKind CheckpointsAlmostFull = Define("checkpoints-almost-full", [Warning],
         "the checkpoints are almost full",
         "The checkpoints use over 90 % of their space, beyond which writes are refused.",
-        "Find unneeded ones with `mbr checkpoint list`, and remove them with `mbr checkpoint delete`.");
+        "Find unneeded ones with `mbr checkpoint list`, and remove them with `mbr checkpoint delete` or `prune`.");
 
     public static readonly ProblemKind StateAwaitsReplicas = Define("state-awaits-replicas", [Critical],
         "replicated state {0} is down",
