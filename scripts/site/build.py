@@ -12,6 +12,7 @@ import sys
 import tempfile
 from pathlib import Path
 
+import keywords
 from html_page import HtmlPage, find_broken_references
 from libraries import InstallError, bundle_libraries
 from manual import PART_INDEXES, Manual, is_image, is_page, part_of
@@ -30,10 +31,10 @@ def main(root: Path, out: Path) -> int:
     if not render_site(manual, site):
         return os.EX_SOFTWARE
     pages = {file.relative_to(site).as_posix(): HtmlPage(file) for file in sorted(site.rglob("*.html"))}
-    write_search_index(manual, pages, site / "search-index.js")
+    errors = write_search_index(manual, pages, site / "search-index.js")
 
     sources = {manual.url(path): path for path in manual.files}
-    errors = [f"{sources.get(page, page)}: {error}" for page, error in find_broken_references(site, pages)]
+    errors += [f"{sources.get(page, page)}: {error}" for page, error in find_broken_references(site, pages)]
     errors += copy_moved_pages(manual, site)
     if errors:
         print(*errors, "the manual has broken references. Correct them in the pages above.", sep="\n", file=sys.stderr)
@@ -57,7 +58,8 @@ def render_site(manual: Manual, site: Path) -> bool:
         # The pages are numbered, because Hugo gives a meaning to folders and to names such as index.md.
         for number, (path, markdown) in enumerate(manual.site_pages()):
             url = manual.url(path)
-            front_matter = {"title": manual.title(path), "url": f"/{url}", "self": url, "root": "../" * url.count("/"), "part": part_of(path)}
+            front_matter = {"title": manual.title(path), "url": f"/{url}", "self": url, "root": "../" * url.count("/"),
+                            "part": part_of(path)}
             write(project / f"content/page-{number}.md", f"{json.dumps(front_matter)}\n\n{markdown}".encode())
         for image in filter(is_image, manual.files):
             write(project / "static" / image, (manual.root / image).read_bytes())
@@ -68,20 +70,25 @@ def render_site(manual: Manual, site: Path) -> bool:
     return hugo.returncode == 0
 
 
-def write_search_index(manual: Manual, pages: dict[str, HtmlPage], file: Path) -> None:
-    """Writes the text of all pages as a script, because a browser does not let a page on file:// fetch data."""
-    index = [
-        {
-            "url": manual.url(path),
-            "title": manual.title(path),
-            "isInternal": part_of(path) == "internals",
-            "sections": [{"anchor": section.anchor, "heading": section.heading.strip(), "parent": section.parent,
-                          "passages": [" ".join(passage.split()) for passage in section.passages if passage.strip()]}
-                         for section in pages[manual.url(path)].sections],
-        }
-        for path in sorted(manual.files) if is_page(path) and path not in PART_INDEXES.values()
-    ]
+def write_search_index(manual: Manual, pages: dict[str, HtmlPage], file: Path) -> list[str]:
+    """Writes the text of all pages as a script, because a browser does not let a page on file:// fetch data. Returns the errors."""
+    unused = keywords.read_keywords(manual.root)
+    index = []
+    for path in sorted(filter(is_page, manual.files - set(PART_INDEXES.values()))):
+        sections = [
+            {
+                "anchor": section.anchor,
+                "heading": section.heading.strip(),
+                "parent": section.parent,
+                "keywords": unused.pop(f"{path}#{section.anchor}" if number else path, []),
+                "passages": [" ".join(passage.split()) for passage in section.passages if passage.strip()],
+            }
+            for number, section in enumerate(pages[manual.url(path)].sections)
+        ]
+        is_internal = part_of(path) == "internals"
+        index.append({"url": manual.url(path), "title": manual.title(path), "isInternal": is_internal, "sections": sections})
     write(file, f"window.searchIndex = {json.dumps(index, indent=0)};\n".encode())
+    return [f"{keywords.LIST}: {section} is not in the manual" for section in unused]
 
 
 def write(file: Path, content: bytes) -> None:

@@ -33,6 +33,28 @@ ANSWERS = {
     "destroy the cluster": "recipes/routine-tasks.html#destroy-a-cluster",
     "broadcast a message": "guide/applications.html#send-a-message-to-a-group",
     "network split": "guide/failures.html#what-happens-in-a-partition",
+    "Where are the logs?": "guide/troubleshooting.html#troubleshooting",
+    "How do I move the floating IP to another node by hand?": "guide/services.html#common-commands",
+    "Can I get a Slack message when a failover happens?": "recipes/alerts.html#post-to-a-url-or-run-a-command",
+    "How do I clear a failed service so it starts again?": "guide/services.html#common-commands",
+    "How do I reboot a server for kernel updates?": "recipes/routine-tasks.html#reboot-a-node",
+    "Can I run a cluster with only two servers?": "guide/quorum.html#two-nodes-with-a-witness",
+    "How do I set up STONITH with IPMI?": "guide/fencing.html#set-up-a-fence-device",
+    "Why is my resource not starting?": "guide/troubleshooting.html#a-resource-does-not-start-or-stays-blocked",
+    "A node died permanently, how do I replace it?": "recipes/backup.html#replace-a-lost-node",
+    "How do I force quorum when most nodes are down?": "recipes/backup.html#recover-from-a-lost-majority",
+    "How do I do a planned switchover of the Postgres primary?": "recipes/postgresql.html#switch-over",
+    "How do I undo a bad configuration change?": "guide/changing.html#versions-and-rollback",
+    "How do I stop the VIP from moving back after the node returns?": "recipes/routine-tasks.html#fail-back",
+    "What Linux distributions are supported?": "reference/installation.html#installation",
+    "How much CPU and RAM does the daemon use when idle?": "reference/performance.html#idle-resource-usage",
+    "How do I take a distributed lock in C#?": "guide/applications.html#take-a-lock",
+    "How can I share a dictionary between several processes?": "guide/shared-state.html#a-dictionary",
+    "How do I unit test code that uses locks?": "reference/dotnet.html#a-cluster-in-the-test",
+    "Does it work with gunicorn workers?": "reference/python.html#fork-gevent-and-servers",
+    "Can I use it from Go or Java?": "reference/locks.html#locks-in-other-languages",
+    "timing.grace": "reference/configuration.html#timing",
+    "MB1203": "reference/error-codes.html#mb1203",
 }
 
 
@@ -47,6 +69,7 @@ class SiteTests(unittest.TestCase):
             self.write(page, "# Title\n")
         self.write("docs/README.md", INDEX)
         self.write("scripts/site/moved-pages.txt", "")
+        self.write("scripts/site/keywords.txt", "")
         libraries = REPOSITORY / ".build/site-libraries"  # shared, so that npm runs once
         libraries.mkdir(parents=True, exist_ok=True)
         self.out.parent.mkdir()
@@ -115,8 +138,8 @@ class SiteTests(unittest.TestCase):
 
         pages = json.loads(self.read("html/search-index.js").removeprefix("window.searchIndex = ").removesuffix(";\n"))
         self.assertIn({"url": "docs/guide.html", "title": "Guide", "isInternal": False, "sections": [
-            {"anchor": "guide", "heading": "Guide", "parent": "", "passages": []},
-            {"anchor": "fencing", "heading": "Fencing", "parent": "", "passages": ["Key Value", "a b < c"]}]}, pages)
+            {"anchor": "guide", "heading": "Guide", "parent": "", "keywords": [], "passages": []},
+            {"anchor": "fencing", "heading": "Fencing", "parent": "", "keywords": [], "passages": ["Key Value", "a b < c"]}]}, pages)
 
     def test_internals_have_their_own_navigation_and_search(self) -> None:
         self.write("docs/internals/README.md", "# Internals\n\n## Design\n\n- [Ring](ring.md)\n")
@@ -161,6 +184,14 @@ class SiteTests(unittest.TestCase):
         queries = ("fenced", "fails over", "floating IP", "prec", "preceedes")
 
         self.assertEqual(self.search(*queries), {query: ["docs/guide.html#x"] for query in queries})
+
+    def test_search_finds_a_section_by_its_keywords_and_a_stale_entry_fails_the_build(self) -> None:
+        self.write("scripts/site/keywords.txt", "docs/guide.md\n    red\ndocs/guide.md#x\n    green;\n    blue\n")
+        self.build_guide("## X\n")
+
+        self.assertEqual(self.search("red", "blue"), {"red": ["docs/guide.html#guide"], "blue": ["docs/guide.html#x"]})
+        self.write("docs/guide.md", "# Guide\n")
+        self.assertIn("keywords.txt: docs/guide.md#x is not in the manual", run(self.script).stderr)
 
     def test_search_ranks_a_name_above_its_words(self) -> None:
         self.build_guide("## X\n\nA link down.\n\n## Y\n\nSet `link_down` to a higher value.\n")

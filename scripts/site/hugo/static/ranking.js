@@ -1,7 +1,7 @@
 // Ranks the sections of the site for a query. MiniSearch scores each term with BM25, and this script combines those scores.
 // All scripts of the search are classic ones, because a browser loads no modules from file://.
 
-/** @typedef {{ anchor: string, heading: string, parent: string, passages: string[] }} Section */
+/** @typedef {{ anchor: string, heading: string, parent: string, keywords: string[], passages: string[] }} Section */
 /** @typedef {{ url: string, title: string, isInternal: boolean, sections: Section[] }} Page */
 /** @typedef {{ page: Page, section: Section, part: string, passage: string, score: number }} Hit */
 /** @typedef {{ id: number, score: number, terms: string[] }} Match */
@@ -12,31 +12,35 @@
 
 /**
  * @type {{ toTerms(text: string): string[], toNames(text: string): string[], findSynonyms(term: string): string[],
- *   isVague(term: string): boolean }}
+ *   findVagueTerms(query: string): Set<string> }}
  */
 const TERMS = Reflect.get(globalThis, 'searchTerms');
 
-// The first match counts. The catalogues have hundreds of short entries, which a reader looks up by their names.
+// The first match counts. Manual setup repeats the guide's tasks for a minority of clusters.
+// The catalogues have hundreds of short entries, which a reader looks up by their names.
 const PARTS = [
   { url: /^docs\/guide\//, name: 'Guide', weight: 1 },
+  { url: /^docs\/recipes\/manual-setup/, name: 'Recipes', weight: 0.75 },
   { url: /^docs\/recipes\//, name: 'Recipes', weight: 1 },
   { url: /^docs\/reference\/(log-events|error-codes|problems|glossary)/, name: 'Reference', weight: 0.6 },
-  { url: /^docs\/reference\/(commands|configuration)/, name: 'Reference', weight: 0.75 },
+  { url: /^docs\/reference\/(commands|configuration|metrics)/, name: 'Reference', weight: 0.75 },
   { url: /^docs\/reference\//, name: 'Reference', weight: 0.9 },
   { url: /^docs\/migration\//, name: 'Migration', weight: 0.8 },
   { url: /^docs\/internals\//, name: 'Internals', weight: 0.9 },
   { url: /^CHANGELOG/, name: 'Project', weight: 0.4 },
   { url: /^/, name: 'Project', weight: 0.7 },
 ];
-const BM25 = { k: 2, b: 0.5, d: 0.2 };
+const BM25 = { k: 3, b: 0.5, d: 0.2 };
 const HEADING_REPEATS = 4;    // a word of a heading counts as so many words of the text
-const TITLE_REPEATS = 2;
+const TOPIC_REPEATS = 2;    // likewise for the keywords and the headings above
 const VAGUE_WEIGHT = 0.4;
 const SYNONYM_WEIGHT = 0.65;
 const GUESS_WEIGHT = 0.7;    // for a completed or corrected word
 const PAIR_WEIGHT = 0.25;    // for two words that follow each other as in the query
-const NAME_WEIGHT = 1;
-const SAME_PAGE_WEIGHT = 0.85;    // for each better hit of the same page, so that the first hits show several pages
+const KEYWORDS_WEIGHT = 1.4;    // a section that has keywords is one that readers look for
+const LONE_NAME_WEIGHT = 5;    // for a query that is just a key, an option or a method
+const TITLE_WEIGHT = 0.3;
+const SAME_PAGE_WEIGHT = 0.9;    // for each better hit of the same page, so that the first hits show several pages
 const RERANKED_MAX = 100;
 
 class SectionSearch {
@@ -51,12 +55,14 @@ class SectionSearch {
     });
     this.index.addAll(this.entries.map(({ page, section }, id) => {
       const [heading, ...passages] = [section.heading, ...section.passages].map(text => TERMS.toTerms(text));
-      const titles = TERMS.toTerms(`${page.title} ${section.parent}`);
+      const keywords = section.keywords.map(text => TERMS.toTerms(text));
+      const topics = [...new Set(keywords.flat()), ...TERMS.toTerms(`${page.title} ${section.parent}`)];
+      const defined = [section.heading, ...section.passages.map(text => text.split(' ')[0])];    // a table row begins with its key
       return {
         id,
-        text: [...Array(HEADING_REPEATS).fill(heading), ...Array(TITLE_REPEATS).fill(titles), ...passages].flat().join(' '),
-        pairs: [heading, heading, ...passages].flatMap(toPairs).join(' '),
-        names: [section.heading, section.heading, ...section.passages].flatMap(TERMS.toNames).join(' '),
+        text: [...Array(HEADING_REPEATS).fill(heading), ...Array(TOPIC_REPEATS).fill(topics), ...passages].flat().join(' '),
+        pairs: [heading, heading, ...keywords, ...passages].flatMap(toPairs).join(' '),
+        names: [...Array(HEADING_REPEATS).fill(defined), ...section.passages].flat().flatMap(TERMS.toNames).join(' '),
       };
     }));
   }
@@ -68,30 +74,38 @@ class SectionSearch {
    */
   search(query) {
     const terms = TERMS.toTerms(query);
-    const words = [...new Set(terms)].map(term => this.findWord(term)).filter(word => word.scores.size > 0);
+    const vague = TERMS.findVagueTerms(query);
+    const words = [...new Set(terms)].map(term => this.findWord(term, vague.has(term))).filter(word => word.scores.size > 0);
     /** @type {Map<number, number>} */
     const scores = new Map();
     const add = (/** @type {number} */ id, /** @type {number} */ score) => scores.set(id, (scores.get(id) ?? 0) + score);
     for (const word of words) word.scores.forEach((score, id) => add(id, score));
-    for (const pair of toPairs(terms)) for (const { id, score } of this.find(pair, { fields: ['pairs'] })) add(id, PAIR_WEIGHT * score);
-    for (const name of TERMS.toNames(query)) for (const { id, score } of this.find(name, { fields: ['names'] })) add(id, NAME_WEIGHT * score);
+    for (const pair of toPairs(terms)) {
+      const weight = pair.split('+').reduce((product, term) => product * (vague.has(term) ? VAGUE_WEIGHT : 1), PAIR_WEIGHT);
+      for (const { id, score } of this.find(pair, { fields: ['pairs'] })) add(id, weight * score);
+    }
+    for (const name of TERMS.toNames(query)) {
+      for (const { id, score } of this.find(name, { fields: ['names'] })) add(id, (query.includes(' ') ? 1 : LONE_NAME_WEIGHT) * score);
+    }
 
     const hits = [...scores].map(([id, score]) => {
       const entry = this.entries[id];
       const part = PARTS.find(each => each.url.test(entry.page.url)) ?? PARTS[0];
       const coverage = measureShare(words, word => word.scores.has(id));
-      return { ...entry, part: part.name, passage: entry.section.passages[0] ?? '', score: score * part.weight * (0.5 + coverage) };
+      const weight = part.weight * (entry.section.keywords.length > 0 ? KEYWORDS_WEIGHT : 1) * (0.5 + coverage);
+      return { ...entry, part: part.name, passage: entry.section.passages[0] ?? '', score: score * weight };
     }).sort(byScore);
-    const best = spreadOverPages(hits.slice(0, RERANKED_MAX).map(hit => rerank(hit, words)).sort(byScore));
+    const best = spreadOverPages(hits.slice(0, RERANKED_MAX).map(hit => rerank(hit, words, query)).sort(byScore));
     return { hits: [...best, ...hits.slice(RERANKED_MAX)], terms: new Set(words.flatMap(word => [...word.terms])) };
   }
 
   /**
    * A section counts with the word or with its best synonym. A word that the site lacks may be unfinished or misspelt.
    * @param {string} term
+   * @param {boolean} isVague
    * @returns {Word}
    */
-  findWord(term) {
+  findWord(term, isVague) {
     const [exact, synonyms] = [this.find(term), TERMS.findSynonyms(term)];
     const isUnknown = exact.length === 0 && synonyms.length === 0 && /^[a-z]{3,}$/.test(term);
     const guessed = isUnknown ? this.find(term, { prefix: true, fuzzy: term.length > 5 && 1, weights: { prefix: 1, fuzzy: 1 } }) : [];
@@ -102,7 +116,7 @@ class SectionSearch {
       alternatives.push([matches, SYNONYM_WEIGHT * Math.min(1, this.measureRarity(exact.length) / this.measureRarity(matches.length))]);
     }
 
-    const importance = TERMS.isVague(term) ? VAGUE_WEIGHT : 1;
+    const importance = isVague ? VAGUE_WEIGHT : 1;
     const [terms, scores] = [new Set(), new Map()];
     for (const [matches, weight] of alternatives) {
       for (const match of matches) {
@@ -124,20 +138,25 @@ class SectionSearch {
 }
 
 /**
- * Prefers a section that has the words within one paragraph or table row, and one whose heading has no other words.
+ * Prefers a section that has the words within one paragraph or table row, and one with a heading or keyword that resembles the query.
  * @param {Hit} hit
  * @param {Word[]} words
+ * @param {string} query
  * @returns {Hit}
  */
-function rerank(hit, words) {
-  const heading = TERMS.toTerms(hit.section.heading);
-  const around = [...heading, ...TERMS.toTerms(hit.page.title)];
-  const shareIn = (/** @type {string[]} */ terms) => measureShare(words, word => terms.some(term => word.terms.has(term)));
+function rerank(hit, words, query) {
+  const headings = [hit.section.heading, ...hit.section.keywords].map(text => TERMS.toTerms(text));
   const passages = hit.section.passages.map(text => ({ text, terms: TERMS.toTerms(text) }));
-  const closeness = Math.max(shareIn(around), ...passages.map(({ terms }) => shareIn([...around, ...terms])));
-  const [shown] = passages.map(({ text, terms }) => ({ text, score: shareIn(terms) })).sort(byScore);
-  const headingShare = heading.filter(term => words.some(word => word.terms.has(term))).length / Math.max(heading.length, 1);
-  return { ...hit, passage: shown?.text ?? '', score: hit.score * (1 + closeness) * (1 + headingShare * shareIn(heading)) };
+  const title = TERMS.toTerms(hit.page.title);
+  const around = [...headings[0], ...title];
+  const shareIn = (/** @type {string[]} */ terms) => measureShare(words, word => terms.some(term => word.terms.has(term)));
+  const isAsked = (/** @type {string} */ term) => words.some(word => word.terms.has(term));
+  const closeness = Math.max(...[...headings, ...passages.map(({ terms }) => terms)].map(terms => shareIn([...around, ...terms])));
+  const likeness = Math.max(...headings.map(terms => shareIn(terms) * terms.filter(isAsked).length / Math.max(terms.length, 1)));
+  const defines = (/** @type {string} */ text) => Number(text.split(' ')[0].endsWith(query));
+  const [shown] = passages.map(({ text, terms }) => ({ text, score: shareIn(terms) + defines(text) })).sort(byScore);
+  const weight = (0.5 + closeness) * (1 + likeness) * (1 + TITLE_WEIGHT * shareIn(title));
+  return { ...hit, passage: shown?.text ?? '', score: hit.score * weight };
 }
 
 /** @param {Hit[]} hits Best first. */
@@ -154,7 +173,7 @@ function spreadOverPages(hits) {
  * @param {(word: Word) => boolean} isPresent
  */
 function measureShare(words, isPresent) {
-  const sum = (/** @type {Word[]} */ some) => some.reduce((total, word) => total + word.rarity, 0);
+  const sum = (/** @type {Word[]} */ some) => some.reduce((total, word) => total + Math.sqrt(word.rarity), 0);
   return sum(words.filter(isPresent)) / (sum(words) || 1);
 }
 

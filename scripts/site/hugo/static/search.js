@@ -1,6 +1,7 @@
 // The search page. It lists the sections that ranking.js finds in search-index.js.
 
-/** @typedef {{ page: { url: string, title: string }, section: { anchor: string, heading: string }, part: string, passage: string }} Result */
+/** @typedef {{ url: string, title: string }} Page */
+/** @typedef {{ page: Page, section: { anchor: string, heading: string }, part: string, passage: string }} Result */
 
 const RESULTS_MAX = 50;
 const EXCERPT_WORDS = 40;
@@ -55,7 +56,8 @@ function showResults(query, isInternal) {
 function renderResult({ page, section, part, passage }, terms) {
   const place = element('p', `${part} › ${page.title}`);
   place.className = 'place';
-  return element('li', element('h2', link(`${page.url}#${section.anchor}`, section.heading)), place, element('p', ...excerpt(passage, terms)));
+  const heading = element('h2', link(`${page.url}#${section.anchor}`, section.heading));
+  return element('li', heading, place, element('p', ...excerpt(passage, terms)));
 }
 
 /**

@@ -7,13 +7,11 @@ const SPELLINGS = new Map(VOCABULARY.spellings.split('\n').flatMap(line => {
   const [word, ...others] = line.trim().split(', ');
   return others.map(other => [other, word]);
 }));
-const OTHER_SPELLING = new RegExp(
-  `(?<![a-z0-9.])(?:${[...SPELLINGS.keys()].sort((a, b) => b.length - a.length).join('|').replaceAll(' ', '[ -]')})(?![a-z0-9]|\\.\\d)`, 'g');
+const LONGEST_FIRST = [...SPELLINGS.keys()].sort((first, second) => second.length - first.length);
+const OTHER_SPELLING = new RegExp(`(?<![a-z0-9.])(?:${LONGEST_FIRST.join('|').replaceAll(' ', '[ -]')})(?![a-z0-9]|\\.\\d)`, 'g');
 
 /** Also a cache. @type {Map<string, string>} */
 const stems = new Map(VOCABULARY.unstemmed.split(' ').flatMap(word => [[word, word], [`${word}s`, word]]));
-
-const vagueTerms = new Set(toTerms(VOCABULARY.vagueWords));
 
 /** @type {Map<string, string[]>} */
 const synonyms = new Map();
@@ -51,7 +49,13 @@ function stem(word) {
 /** @param {string} term */
 function findSynonyms(term) { return synonyms.get(term) ?? []; }
 
-/** @param {string} term */
-function isVague(term) { return vagueTerms.has(term); }
+/**
+ * Returns the terms that say little about the subject of a query: the listed ones, and its adverbs.
+ * @param {string} query
+ */
+function findVagueTerms(query) {
+  const adverbs = query.match(/\b[a-z]{3,}[^p\s]ly\b/gi) ?? [];
+  return new Set(toTerms([VOCABULARY.vagueWords, ...adverbs].join(' ')));
+}
 
-Object.assign(globalThis, { searchTerms: { toTerms, toNames, findSynonyms, isVague } });
+Object.assign(globalThis, { searchTerms: { toTerms, toNames, findSynonyms, findVagueTerms } });

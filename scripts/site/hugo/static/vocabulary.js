@@ -3,19 +3,24 @@
 Object.assign(globalThis, {
   searchVocabulary: {
     /** Words that form a question but do not name its subject. */
-    stopWords: `a about actually after again all also am an and any anything anyway are as at be because been being best but by can
-      cannot could did do does doing done each either else even ever every everything exactly for from get gets getting give go goes going
-      got had has have having he her here his how i if in instead into is it its just kind know let like make makes making may me might
-      must my need needed needs of on onto or other our please possible really right same see shall she should so some somebody someone
-      something still such sure than that the their them then there these they thing things this those to too try us use used uses using
-      very via want wants was way we were what when whenever where whether which while who whose will with would you your`,
+    stopWords: `a about actually after again all also although am an and any anybody anyone anything anyway anywhere are around as at be
+      because been being best but by can cannot could did do does doing done during each either else even ever every everyone everything
+      exactly for from get gets getting give go goes going got had has have having he hello her here hi his how however i if in instead
+      into is it its itself just kind know let like make makes making may maybe me might mine must my myself need needed needs of on onto
+      or other our ours perhaps please possible really right same see shall she should since so some somebody somehow someone something
+      sometimes somewhere still such suppose supposed sure than thanks that the their them themselves then there these they thing things
+      this those though to too try unless upon us use used uses using very via want wants was way we were what when whenever where whether
+      which while who whose will with within would you your`,
 
     /** Words that are frequent in questions and rare in a manual. Their rarity would otherwise give them the most weight. */
-    vagueWords: `able across actual allow already always another automatic automatically avoid away bad basic become before between came
-      case come correct current currently easy end ensure exist explain find first good happen help keep last later less level look lot
-      mean more most much never new next night now number off often old once one only out over own part particular per permanent
-      problem proper properly put quite rather recommend safe safely say set several simple single specific take tell temporarily think
-      time today turn under until up whole why without work wrong yesterday yet`,
+    vagueWords: `able across actual allow already always another ask automatic automatically avoid away bad basic become before believe
+      between big bring buy call came case chance come consider control correct current currently deal decide different easy end ensure
+      entire exist expect explain extra few find fine first fit flag good great guess handle happen help idea include inside involve keep
+      last later learn less level little longer look lot main matter mean membership more most much never new next night no normal not now
+      number off often ok old once one only option out outside over own part particular per permanent place point problem proper properly
+      provide put quite rather real reason recommend safe safely say seem set several show simple single small special specific step
+      suddenly take team tell temporarily think time today turn type typical under understand until up usual various whole why without
+      wonder work wrong yesterday yet`,
 
     /** Each line has one word, and then its other spellings and irregular forms. */
     spellings: `failover, fail over, fails over, failed over, failing over
@@ -31,6 +36,10 @@ Object.assign(globalThis, {
       hostname, hostnames, host name, host names
       filesystem, filesystems, file system, file systems
       splitbrain, split brain
+      ha, highly available, high availability
+      plaintext, plain text, clear text
+      datacenter, datacenters, data center, data centers, data centre, data centres
+      distro, distros, linux distribution, linux distributions
       vip, vips, virtual ip, virtual ips, floating ip, floating ips, floating address, virtual address, shared ip, cluster ip
       vm, vms, virtual machine, virtual machines
       postgresql, postgres, pgsql
@@ -42,6 +51,23 @@ Object.assign(globalThis, {
       two, 2
       three, 3
       hold, held
+      show, shown
+      take, took, taken
+      keep, kept
+      find, found
+      hang, hung
+      build, built
+      rebuild, rebuilt
+      install, installation
+      notify, notification, notifications
+      add, addition
+      remove, removal
+      expire, expiry
+      acquire, acquisition
+      big, bigger, biggest
+      large, larger, largest
+      fast, faster, fastest, quick, quicker, quickly
+      slow, slower, slowly
       lose, lost, loss
       die, dead, dies, died, death
       fail, failure, failures
@@ -57,7 +83,7 @@ Object.assign(globalThis, {
       not, don't, doesn't, won't, isn't, can't, didn't, aren't`,
 
     /** Words that the stemmer would confuse with unrelated ones, such as "contain" and "import". */
-    unstemmed: 'container important operator general',
+    unstemmed: 'container important operator general production completion',
 
     /** A query's word also finds the others of its line, with less weight. After "word >", the others do not find that word. */
     synonyms: `node host machine server
@@ -95,6 +121,8 @@ Object.assign(globalThis, {
       order depend dependency
       clear reset cleanup > clear retry
       manual manually hand
+      one single
+      instance process replica pod > instance process
       change modify edit
       validate verify test check lint
       simulate dry preview predict > whatif
@@ -104,7 +132,7 @@ Object.assign(globalThis, {
       log journal journalctl syslog
       audit > history
       debug diagnose troubleshoot > doctor
-      alert notify notification alarm
+      alert notify alarm
       slack teams pagerduty chat discord mattermost > webhook alert
       hook callback trigger > notify command
       prometheus grafana scrape > metrics
@@ -123,7 +151,7 @@ Object.assign(globalThis, {
       majority > quorum
       pair two
       timeout timing
-      fast quick long speed > time
+      fast long speed > time
       latency throughput performance benchmark
       maximum max limit many big large
       size big large
@@ -132,6 +160,12 @@ Object.assign(globalThis, {
       wan datacenter geo > site
       firewall port
       encrypt secure security
+      plaintext cleartext unencrypted sniff > encrypt
+      repair hardware > maintenance replace
+      offline unreachable missing absent
+      active owner > owner run
+      software > package
+      sms > alert
       tls ssl mtls certificate
       password secret credential
       rotate renew
@@ -149,7 +183,7 @@ Object.assign(globalThis, {
       kvm qemu libvirt > vm
       haproxy lvs ipvs > balancer
       nginx apache > service systemd
-      os distribution distro debian ubuntu rhel
+      os centos rocky alma suse > distro rhel
       require requirement prerequisite
       create setup bootstrap
       lock mutex
