@@ -105,14 +105,17 @@ public sealed partial class CpgNode
     }
 
     /// <summary>Sends a message to the group of the given membership, whose join may still be pending. Does not allocate.</summary>
-    public SendResult Send(uint slot, ReadOnlySpan<byte> payload, DeliveryLevel level, ICpgEffects effects, byte[]? traceParent = null)
+    public SendResult Send(
+        uint slot, ReadOnlySpan<byte> payload, DeliveryLevel level, ICpgEffects effects, byte[]? traceParent = null,
+        bool expectsAnswers = false)
     {
         if (!_localMemberships.TryGet(slot, out var membership) || membership.IsLeaving)
             return new SendResult(GroupRequestStatus.NotJoined, 0);
         if (payload.Length > _options.MessageBytesMax) return new SendResult(GroupRequestStatus.TooLarge, 0);
         if (_bufferedMessages.BytesInUse > CpgOptions.BufferedBytesMax) return new SendResult(GroupRequestStatus.QueueFull, 0);
         Span<byte> header = stackalloc byte[GroupWire.MessageHeaderBytesMax];
-        var (status, counter) = effects.Submit(header[..GroupWire.WriteMessageHeader(header, slot, traceParent)], payload, level);
+        var headerLength = GroupWire.WriteMessageHeader(header, slot, traceParent, expectsAnswers);
+        var (status, counter) = effects.Submit(header[..headerLength], payload, level);
         return new SendResult(ToGroupStatus(status), counter);
     }
 
@@ -143,7 +146,9 @@ public sealed partial class CpgNode
 
         switch (KindOf(payload))
         {
-            case GroupMessageKind.Message or GroupMessageKind.TracedMessage: OnGroupMessage(delivery, node, payload, effects); break;
+            case GroupMessageKind.Message or GroupMessageKind.TracedMessage or GroupMessageKind.Question or GroupMessageKind.TracedQuestion:
+                OnGroupMessage(delivery, node, payload, effects);
+                break;
             case GroupMessageKind.Join: OnJoin(node, new GroupMessageReader(payload[1..]), effects); break;
             case GroupMessageKind.Leave: OnLeave(node, new GroupMessageReader(payload[1..]), effects); break;
             case GroupMessageKind.JoinList: Counters.RecordDrop(GroupError.StaleJoinList); break;
@@ -155,7 +160,10 @@ public sealed partial class CpgNode
     {
         var reader = new GroupMessageReader(message[1..]);
         var slot = reader.ReadVarint();
-        var trace = KindOf(message) == GroupMessageKind.TracedMessage ? reader.ReadBytes(TraceParent.Bytes).ToArray() : null;
+        var kind = KindOf(message);
+        var trace = kind is GroupMessageKind.TracedMessage or GroupMessageKind.TracedQuestion
+            ? reader.ReadBytes(TraceParent.Bytes).ToArray()
+            : null;
         if (reader.HasFailed || (trace is not null && !TraceParent.IsValid(trace)))
         {
             Counters.RecordDrop(GroupError.Malformed);
@@ -173,6 +181,8 @@ public sealed partial class CpgNode
         Counters.MessageCount++;
         if (!isOwn && membership.Group.LocalMemberCount == 0 && !_watchCountsByGroup.ContainsKey(membership.Group.Name)) return;
         effects.Message(new GroupDelivery(membership.Group.Name, membership.Member, slot, _view, delivery, trace), reader.Remaining);
+        if (kind is GroupMessageKind.Question or GroupMessageKind.TracedQuestion && membership.Group.HasLocalAndRemoteMembers)
+            effects.AnswerExpected();
     }
 
     private void OnJoin(NodeGroupMemberships node, GroupMessageReader reader, ICpgEffects effects)

@@ -29,6 +29,8 @@ internal sealed class ProcessGroupState(string name)
     /// <summary>The number of members on this node.</summary>
     public int LocalMemberCount { get; set; }
 
+    public bool HasLocalAndRemoteMembers => LocalMemberCount > 0 && LocalMemberCount < Members.Length;
+
     public ulong ChangeCount { get; set; }
 
     /// <summary>The group's index when all groups are sorted by name. Valid only while a join list is being written.</summary>

@@ -152,6 +152,11 @@ public interface ICpgEffects
     /// </summary>
     void Message(in GroupDelivery message, ReadOnlySpan<byte> payload);
 
+    /// <summary>Follows a <see cref="Message"/> that members on this node and on others will answer at once.</summary>
+    void AnswerExpected()
+    {
+    }
+
     /// <summary>
     /// Reports that a local message was ordered but not delivered, because its sender was not a group member at that position.
     /// </summary>

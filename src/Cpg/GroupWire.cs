@@ -37,6 +37,12 @@ internal enum GroupMessageKind : byte
 
     /// <summary>From protocol version 6 on: slot, a W3C traceparent of 55 ASCII bytes, payload.</summary>
     TracedMessage = 6,
+
+    /// <summary>From protocol version 7 on: a <see cref="Message"/> that all members answer at once.</summary>
+    Question = 7,
+
+    /// <summary>From protocol version 7 on: a <see cref="TracedMessage"/> that all members answer at once.</summary>
+    TracedQuestion = 8,
 }
 
 /// <summary>Serializes process group messages.</summary>
@@ -66,9 +72,12 @@ internal static class GroupWire
     private const int RingIdBytes = 2 + 8 + 8;
 
     /// <summary>Writes the header that precedes a payload and returns its length.</summary>
-    public static int WriteMessageHeader(Span<byte> header, uint slot, ReadOnlySpan<byte> traceParent = default)
+    public static int WriteMessageHeader(
+        Span<byte> header, uint slot, ReadOnlySpan<byte> traceParent = default, bool expectsAnswers = false)
     {
-        header[0] = (byte)(traceParent.IsEmpty ? GroupMessageKind.Message : GroupMessageKind.TracedMessage);
+        header[0] = (byte)(expectsAnswers
+            ? traceParent.IsEmpty ? GroupMessageKind.Question : GroupMessageKind.TracedQuestion
+            : traceParent.IsEmpty ? GroupMessageKind.Message : GroupMessageKind.TracedMessage);
         var length = 1 + WriteVarint(header[1..], slot);
         traceParent.CopyTo(header[length..]);
         return length + traceParent.Length;

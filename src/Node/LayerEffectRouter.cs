@@ -467,6 +467,8 @@ internal sealed class LayerEffectRouter(
 
     void ICpgEffects.Message(in GroupDelivery message, ReadOnlySpan<byte> payload) => _host.Observer.GroupMessage(message, payload);
 
+    void ICpgEffects.AnswerExpected() => totem.ExpectAnswer(_now);
+
     void ICpgEffects.Dropped(ulong counter) => _host.Observer.GroupMessageDropped(counter);
 
     void ITotemEffects.Failed(ulong counter) => _host.Observer.MessageFailed(counter);

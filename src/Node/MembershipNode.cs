@@ -269,12 +269,14 @@ public sealed partial class MembershipNode : IDisposable
     /// <see cref="INodeObserver.MessageFailed"/>. Call <see cref="OnSubmitted"/> after each batch.
     /// </summary>
     public SendResult SendToGroup(
-        Instant now, uint slot, ReadOnlySpan<byte> payload, DeliveryLevel level, INodeEffects effects, byte[]? traceParent = null)
+        Instant now, uint slot, ReadOnlySpan<byte> payload, DeliveryLevel level, INodeEffects effects, byte[]? traceParent = null,
+        bool expectsAnswers = false)
     {
         _wiring.BeginInput(now, effects);
         var isTraced = traceParent is not null && Quorum.ProtocolVersion >= ProtocolFeatures.TracedMessages
             && TraceParent.IsValid(traceParent);
-        return _groups.Send(slot, payload, level, _wiring, isTraced ? traceParent : null);
+        var isQuestion = expectsAnswers && Quorum.ProtocolVersion >= ProtocolFeatures.Questions;
+        return _groups.Send(slot, payload, level, _wiring, isTraced ? traceParent : null, isQuestion);
     }
 
     /// <summary>

@@ -136,4 +136,7 @@ public static class ProtocolFeatures
 
     /// <summary>The daemons ask each other for the output of resources, and report the actions of their web pages.</summary>
     public const uint HostMessages = ProtocolVersions.V7;
+
+    /// <summary>A group message can announce that the members will answer it, and the token then waits for them.</summary>
+    public const uint Questions = ProtocolVersions.V7;
 }

@@ -37,6 +37,7 @@ public sealed partial class TotemNode
             if (RejectIfSequencedWithoutToken(peer, frame.Seq, effects)) return;
             if (!_members.Contains(peer) || !_members.Contains(sender) || !StoreFrame(_window, frame)) return;
             if (State != TotemState.Operational) return;
+            _lastFrameAt = now;
             OnTokenProgress(now, frame.Seq);
             DeliverReadyFrames(effects);
             return;

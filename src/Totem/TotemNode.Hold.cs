@@ -12,6 +12,9 @@ public sealed partial class TotemNode
     private static readonly TimeSpan TokenLingerIdleTimeout = TimeSpan.FromMicroseconds(500);
     private static readonly TimeSpan TokenLingerMax = TimeSpan.FromMilliseconds(3);
 
+    /// <summary>How long after the last received frame the token waits for a local answer. Waits on successive nodes overlap.</summary>
+    private static readonly TimeSpan AnswerWaitMax = TimeSpan.FromMicroseconds(300);
+
     private bool _isHoldingToken;
     private Instant _lingerEnd;
     private int _lingerBytes;
@@ -22,6 +25,30 @@ public sealed partial class TotemNode
     private bool _blocksSafeDelivery;   // other members need the token to deliver a safe message and everything after it
     private ulong _lastAwaitedCounter;    // counters of the last local message that any node (here) or another node (below) waits for
     private ulong _lastRemotelyAwaitedCounter;
+    private Instant _lastFrameAt;
+    private bool _expectsAnswer;   // until the next submit or token visit
+    private bool _isHoldingForAnswer;
+
+    /// <summary>
+    /// Announces that this node is about to answer a message that is being delivered, as other nodes are. The next token waits briefly for
+    /// the answer, so that one rotation collects them all. Only moves a timer, so it may be called during a delivery.
+    /// </summary>
+    public void ExpectAnswer(Instant now)
+    {
+        _expectsAnswer = _sendQueue.IsEmpty;
+        if (_timers.IsArmed(TotemTimer.Linger)) _timers.Arm(TotemTimer.Linger, now);
+    }
+
+    /// <summary>Holds the token for an expected answer, unless the ring has other work for the token.</summary>
+    private bool TryHoldForAnswer(Instant now, int sent)
+    {
+        (var isExpected, _expectsAnswer) = (_expectsAnswer, false);
+        if (!isExpected || sent > 0 || State != TotemState.Operational || IsSingletonRing || now >= _lastFrameAt + AnswerWaitMax
+            || _token.BacklogBytes > 0 || _token.RetransmitRequestCount > 0 || _window.DeliveredSeq != _token.Seq)
+            return false;
+        HoldToken(now, _lastFrameAt + AnswerWaitMax);
+        return _isHoldingForAnswer = true;
+    }
 
     /// <summary>
     /// Returns true if this node should briefly keep the token. It sent the ring's last messages and one quiet rotation followed, so it
@@ -175,7 +202,7 @@ public sealed partial class TotemNode
 
     private void StopHoldingToken()
     {
-        _isHoldingToken = _isTokenRequested = false;
+        _isHoldingToken = _isHoldingForAnswer = _isTokenRequested = false;
         _timers.Cancel(TotemTimer.Hold);
         _timers.Cancel(TotemTimer.Linger);
     }

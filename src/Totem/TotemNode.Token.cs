@@ -166,6 +166,7 @@ public sealed partial class TotemNode
         _token.BytesSentLastRotation = _flowControl.UpdateRotationBytes(_token.BytesSentLastRotation, sent);
         _token.BacklogBytes = _flowControl.UpdateTokenBacklog(_token.BacklogBytes, _sendQueue.QueuedBytes);
         UpdateAru(tail);
+        if (TryHoldForAnswer(now, sent)) return;
         if (MayHoldToken()) HoldToken(now, now + IdleTokenHoldTime);
         else if (MayKeepTokenBriefly())
         {

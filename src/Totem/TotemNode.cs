@@ -175,6 +175,7 @@ public sealed partial class TotemNode
         if (!_sendQueue.TryAdd(_lastMessageCounter + 1, level, service, header, payload))
             return new SubmitResult(SubmitStatus.QueueFull, 0);
         _lastMessageCounter++;
+        _expectsAnswer = false;
         if (latencyHint != LatencyHint.NoMemberWaits) _lastAwaitedCounter = _lastMessageCounter;
         if (latencyHint == LatencyHint.AnyMemberWaits) _lastRemotelyAwaitedCounter = _lastMessageCounter;
         return new SubmitResult(SubmitStatus.Accepted, _lastMessageCounter);
@@ -184,7 +185,7 @@ public sealed partial class TotemNode
     public void FlushSubmittedMessages(Instant now, ITotemEffects effects)
     {
         if (!IsRunning || HasSentLeave || _sendQueue.IsEmpty || State != TotemState.Operational || MayDeferSend()) return;
-        if (_isHoldingToken) SendWithHeldToken(now, mayLinger: true, effects);
+        if (_isHoldingToken) SendWithHeldToken(now, mayLinger: !_isHoldingForAnswer, effects);
         else if (!_timers.IsArmed(TotemTimer.HoldCancel)) ScheduleTokenRequest(now, effects);
         CheckInvariants();
     }
@@ -295,5 +296,8 @@ public sealed partial class TotemNode
         Invariant.Holds(_members.Contains(_self) && _view is not null, "TOTEM-5", $"node {_self} of {_members.Count} members");
         Invariant.Holds(_window.DeliveredSeq <= _window.Aru, "TOTEM-6", $"delivered {_window.DeliveredSeq}, aru {_window.Aru}");
         Invariant.Holds(_ring.Sequence <= _reservedRingSequence, "TOTEM-7", $"ring {_ring.Sequence}, reserved {_reservedRingSequence}");
+        Invariant.Holds(
+            !_isHoldingForAnswer || (_timers.IsArmed(TotemTimer.Hold) && _window.DeliveredSeq == _token.Seq), "TOTEM-12",
+            $"delivered {_window.DeliveredSeq}, token {_token.Seq}");
     }
 }

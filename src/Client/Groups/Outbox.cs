@@ -73,6 +73,7 @@ internal sealed class Outbox(MembershipClientOptions options)
                 _readyToWrite.Dequeue();
                 _awaitingReceipt.Enqueue(next);
                 bytes += next.PayloadBytes;
+                request.ExpectsAnswers |= next.ExpectsAnswers;
                 request.Payloads.Add(next.TakePayload());
             }
             return request;

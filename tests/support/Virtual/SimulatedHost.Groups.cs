@@ -58,14 +58,14 @@ public sealed partial class SimulatedHost
     }
 
     /// <summary>Makes a client session send a message to each group that it has joined.</summary>
-    public void SendToGroups(int sessionIndex, ReadOnlySpan<byte> payload, DeliveryLevel level)
+    public void SendToGroups(int sessionIndex, ReadOnlySpan<byte> payload, DeliveryLevel level, bool expectsAnswers = false)
     {
         if (GetAwakeNode() is not { } node) return;
         var hash = KeyedHashCipherSuite.ComputeHash(0, payload);
         foreach (var (key, slot) in _groupSlots)
         {
             if (key.Place != sessionIndex) continue;
-            var sent = node.SendToGroup(LocalTime, slot, payload, level, this);
+            var sent = node.SendToGroup(LocalTime, slot, payload, level, this, expectsAnswers: expectsAnswers);
             if (sent.Status == GroupRequestStatus.Accepted)
                 _world.History.RecordGroupSend(IncarnationIndex, sent.Counter, slot, hash, payload.Length, level);
         }

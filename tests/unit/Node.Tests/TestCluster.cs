@@ -76,6 +76,12 @@ internal sealed class TestHost : IdealHost, INodeObserver
         return result;
     }
 
+    public void Ask(uint slot, ReadOnlySpan<byte> payload, byte[]? traceParent = null)
+    {
+        Core.SendToGroup(Now, slot, payload, DeliveryLevel.Agreed, this, traceParent, expectsAnswers: true);
+        Core.OnSubmitted(Now, this);
+    }
+
     public void LeaveGroup(uint slot) => Core.LeaveGroup(Now, slot, this);
 
     public void EndSession(uint session) => Core.EndSession(Now, session, this);

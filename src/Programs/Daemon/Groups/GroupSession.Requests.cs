@@ -236,7 +236,8 @@ internal sealed partial class GroupSession
                     var following = send.TakeFollowingPayloads(_receiptWindow.FreeSlotCount, out var count);
                     _receiptWindow.Reserve(count, following.Length, send.WithoutReceipts);
                     var submission = new Submission(
-                        payload, send.Level, slot, send.AddSubmissionReference(_receiptWindow), tag, following, send.TraceContext);
+                        payload, send.Level, slot, send.AddSubmissionReference(_receiptWindow), tag, following, send.TraceContext,
+                        send.ExpectsAnswers);
                     if (!_services.Host.TryEnqueueWithoutWake(submission))
                         await SubmitAsync(send, submission, 1 + count, cancellationToken);
                 }

@@ -47,6 +47,9 @@ internal sealed class SendBatch : ISubmitResultSink, IDisposable
     /// <summary>True if the client wants receipts only for messages that fail.</summary>
     public bool WithoutReceipts { get; private set; }
 
+    /// <summary>True if the members of the group will answer these messages at once.</summary>
+    public bool ExpectsAnswers { get; private set; }
+
     /// <summary>The <see cref="TraceParent"/> of all messages in the batch, or null.</summary>
     public byte[]? TraceContext { get; private set; }
 
@@ -74,6 +77,7 @@ internal sealed class SendBatch : ISubmitResultSink, IDisposable
                 Handle = send.Handle,
                 Level = send.Level,
                 WithoutReceipts = send.WithoutReceipts,
+                ExpectsAnswers = send.ExpectsAnswers,
                 Traceparent = TraceParent.IsValid(Encoding.UTF8.GetBytes(send.Traceparent)) ? send.Traceparent : "",
                 Payloads = { send.Payloads },
             },
@@ -161,6 +165,7 @@ internal sealed class SendBatch : ISubmitResultSink, IDisposable
                         Level = (int)fields.Number == (int)Proto.DeliveryLevel.Safe ? DeliveryLevel.Safe : DeliveryLevel.Agreed;
                         break;
                     case Proto.SendToGroup.WithoutReceiptsFieldNumber when fields.IsNumber: WithoutReceipts = fields.Number != 0; break;
+                    case Proto.SendToGroup.ExpectsAnswersFieldNumber when fields.IsNumber: ExpectsAnswers = fields.Number != 0; break;
                     case Proto.SendToGroup.TraceparentFieldNumber when fields.IsBytes && TraceParent.IsValid(fields.Bytes):
                         TraceContext = fields.Bytes.ToArray();
                         break;

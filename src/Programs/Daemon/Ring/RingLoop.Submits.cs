@@ -70,7 +70,9 @@ internal sealed partial class RingLoop
 
     private SendResult Submit(in Submission message)
     {
-        if (message.Slot != 0) return _node.SendToGroup(_now, message.Slot, message.Payload.Span, message.Level, this, message.TraceParent);
+        if (message.Slot != 0)
+            return _node.SendToGroup(
+                _now, message.Slot, message.Payload.Span, message.Level, this, message.TraceParent, message.ExpectsAnswers);
         var result = _node.Submit(_now, message.Payload.Span, message.Level, this);
         return new SendResult(
             result.Status switch

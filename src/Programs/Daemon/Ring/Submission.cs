@@ -19,6 +19,7 @@ namespace Membership.Daemon.Ring;
 /// The remaining payloads as serialized in the request. Must contain only well-formed protobuf bytes fields.
 /// </param>
 /// <param name="TraceParent">The trace context of group messages, or null.</param>
+/// <param name="ExpectsAnswers">Whether the members of the group will answer at once.</param>
 internal record struct Submission(
     ReadOnlyMemory<byte> Payload,
     DeliveryLevel Level,
@@ -26,7 +27,8 @@ internal record struct Submission(
     ISubmitResultSink Sink,
     ulong Tag,
     ReadOnlyMemory<byte> FollowingPayloads = default,
-    byte[]? TraceParent = null)
+    byte[]? TraceParent = null,
+    bool ExpectsAnswers = false)
 {
     /// <summary>The number of payload bytes that this submission keeps in use.</summary>
     public readonly int TotalPayloadBytes => Payload.Length + FollowingPayloads.Length;

@@ -74,7 +74,7 @@ internal sealed class MessageWorkload(SimulationRun run) : Workload(run)
             case < 0.15: host.JoinGroup(session, group); break;
             case < 0.22: host.LeaveGroup(session, group); break;
             case < 0.25: host.EndSession(session); break;
-            default: host.SendToGroups(session, Fill(random, ChooseSize(random) - 1), ChooseLevel(random)); break;
+            default: host.SendToGroups(session, Fill(random, ChooseSize(random) - 1), ChooseLevel(random), session == 0); break;
         }
     }
 }
