@@ -9,7 +9,7 @@ public sealed record ReplicaOptions
     /// <remarks>The state uses the lowest format among its listed replicas, and refuses a newcomer with a lower one.</remarks>
     public int Format { get; init; } = 1;
 
-    /// <summary>The highest format to which the state may rise while this replica runs. The default, null, is <see cref="Format"/>.</summary>
+    /// <summary>The highest format to which the state may rise while this replica runs. Default <see cref="Format"/>.</summary>
     /// <remarks>Set it to the previous version's format to keep a rollback possible, and remove it in a later deployment.</remarks>
     public int? UsedFormatMax { get; init; }
 

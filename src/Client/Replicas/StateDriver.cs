@@ -162,7 +162,7 @@ internal sealed class StateDriver<TState, TResult>(
         string ownType = typeof(TState).Name;
         if (donorType.Length == 0 || donorType == ownType) return;
         if (donorType == nameof(DictionaryState) || typeof(TState) == typeof(DictionaryState))
-            throw new InvalidDataException($"The other replicas hold a {donorType}, and this one a {ownType}. Give each state its own name.");
+            throw new InvalidDataException($"The other replicas hold a {donorType}, and this one a {ownType}. Choose another name.");
         Reporter.Warn($"State {Name} is a {donorType} in the other replicas and a {ownType} here. Both must apply the same commands.");
     }
 

@@ -43,7 +43,7 @@ public partial class CoreTests
             select type.Groups["name"].Value;
 
         Assert.Equal(
-            "Checkpoint Member MembershipException MembershipReason PayloadBuffers ReplicaPhase ReplicatedWriteException",
+            "Member MembershipException MembershipReason PayloadBuffers ReplicaPhase ReplicatedWriteException",
             string.Join(' ', used.Distinct().Order(StringComparer.Ordinal)));
     }
 

@@ -158,7 +158,8 @@ internal sealed partial class ReplicaCore
 
     private void CatchUp(IncomingTransfer transfer, ReplicaMessage.Offer offer)
     {
-        var tail = new LogTail(offer.Tail.Record, offer.Tail.Committed - transfer.Missed.Count, [.. transfer.Missed, .. offer.Tail.Batches]);
+        long start = offer.Tail.Committed - transfer.Missed.Count;
+        var tail = new LogTail(offer.Tail.Record, start, [.. transfer.Missed, .. offer.Tail.Batches]);
         Follow(tail.From(_log.Committed), _exceptions.Capture(), keepsLease: false);
         CommitThrough(offer.Tail.Committed);
         if (_exceptions.Compare(transfer.Donor, offer.Exceptions) != Divergence.None)

@@ -1,4 +1,3 @@
-using Membership.Cpg;
 using Membership.Daemon.Ring;
 using Membership.Daemon.Streams;
 using Membership.Daemon.Streams.FastPath;

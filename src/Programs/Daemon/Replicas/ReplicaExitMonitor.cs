@@ -2,7 +2,6 @@ using System.Threading.Channels;
 using Grpc.Core;
 using Membership.Checkpoints;
 using Membership.Client.Replicas;
-using Membership.Cpg;
 using Membership.Daemon.Locks;
 using Membership.Links;
 using Microsoft.Extensions.Logging;

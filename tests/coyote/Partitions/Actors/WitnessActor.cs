@@ -1,6 +1,4 @@
-extern alias daemon;
-
-using daemon::Membership.Daemon.Witness;
+using Membership.Daemon.Witness;
 using Membership.Witness;
 
 namespace Membership.Partitions.Actors;

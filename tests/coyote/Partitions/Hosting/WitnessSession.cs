@@ -1,6 +1,4 @@
-extern alias daemon;
-
-using daemon::Membership.Daemon.Witness.Client;
+using Membership.Daemon.Witness.Client;
 using Membership.Partitions.Actors;
 using Membership.Quorum;
 using Membership.Totem;

@@ -159,7 +159,8 @@ internal sealed class ReplicaWorld
 
         return this;
 
-        bool IsHealthy(int node) => Replicas[node] is { Core.Phase: ReplicaPhase.Active, Outstanding: 0, Reader: null or { Waiting: 0 } } replica
+        bool IsHealthy(int node) =>
+            Replicas[node] is { Core.Phase: ReplicaPhase.Active, Outstanding: 0, Reader: null or { Waiting: 0 } } replica
             && replica.Acknowledged > before[node] && replica.Applied.SequenceEqual(Replicas[0].Applied);
     }
 
