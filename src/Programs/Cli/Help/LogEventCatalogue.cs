@@ -213,7 +213,7 @@ internal static class LogEventCatalogue
         new("6081", "error",
             "the desired version of the managed configuration cannot be installed; the node keeps trying",
             "remove the cause that the line gives"),
-        new("6090", "information", "a local process with a replica of a replicated state has exited, and was removed from its record", ""),
+        new("6090", "information", "a local process with a replica of a replicated state has exited, and was removed from its record"),
         new("6150", "information", "the daemon uses a new address for a host name in a link"),
         new("6151", "warning", "a host name in a link does not resolve, or resolves to a wrong address", "check DNS and `/etc/hosts`"),
         new("6152", "warning",
