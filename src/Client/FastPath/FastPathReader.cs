@@ -5,6 +5,11 @@ internal interface IResumableWaiter
 {
     /// <summary>Resumes the continuation inline on the calling thread, or on the thread pool.</summary>
     void Resume(bool inline);
+
+    /// <summary>Called on another thread if the application has blocked the one that <see cref="Resume"/> was given.</summary>
+    void OnThreadBlocked()
+    {
+    }
 }
 
 /// <summary>The result of dispatching one response.</summary>
@@ -53,6 +58,7 @@ internal sealed class FastPathReader : IDisposable
     private int _wakeCountAtLastCheck;   // The value of the counter above at the monitor's last check.
     private int _isMonitored;
     private IResumableWaiter? _pendingContinuation;   // The second continuation, pending while the first may block the thread.
+    private IResumableWaiter? _lastSecondContinuation;
 
     /// <param name="socket">The socket to read. No one else may read it.</param>
     /// <param name="dispatch">Dispatches a response. It must not retain the bytes.</param>
@@ -92,6 +98,7 @@ internal sealed class FastPathReader : IDisposable
             MembershipException? end = null;
             // Resume a continuation left behind by the previous, blocked reader thread.
             Interlocked.Exchange(ref _pendingContinuation, null)?.Resume(inline: false);
+            _lastSecondContinuation?.OnThreadBlocked();
             while (end is null && _socket.TryRead(out var response))
             {
                 (end, var first, var second) = _dispatch(response);
@@ -115,6 +122,7 @@ internal sealed class FastPathReader : IDisposable
     // Resumes the continuations inline. Returns false if another thread has taken over reading in the meantime.
     private bool ResumeInline(IResumableWaiter? first, IResumableWaiter? second)
     {
+        _lastSecondContinuation = second;
         Volatile.Write(ref _pendingContinuation, second);
         long now = Math.Max(1, _time.GetTimestamp());
         _wakeCount++;

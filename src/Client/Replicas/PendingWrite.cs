@@ -3,8 +3,7 @@ namespace Membership.Client.Replicas;
 /// <summary>A write and the task that its caller awaits.</summary>
 /// <param name="isLone">True if no earlier write is outstanding, so the caller may be resumed on the session's reader thread.</param>
 internal sealed class PendingWrite<TResult>(byte[] command, long startedAt, bool isLone, ReplicaReporter reporter)
-    : TaskCompletionSource<TResult>(isLone ? TaskCreationOptions.None : TaskCreationOptions.RunContinuationsAsynchronously),
-        IReplicaWrite, IResumableWaiter
+    : TaskCompletionSource<TResult>, IReplicaWrite, IResumableWaiter
 {
     private CancellationTokenRegistration _cancellation;
     private TResult _result = default!;   // SetOutcome precedes its use.
@@ -35,7 +34,7 @@ internal sealed class PendingWrite<TResult>(byte[] command, long startedAt, bool
 
     public void Resume(bool inline)
     {
-        if (inline || !IsLone) Complete();
+        if (inline) Complete();
         else ThreadPool.UnsafeQueueUserWorkItem(static write => write.Complete(), this, preferLocal: false);
     }
 

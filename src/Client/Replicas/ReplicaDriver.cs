@@ -73,6 +73,10 @@ internal abstract class ReplicaDriver : IReplicaEffects, IResumableWaiter, IAsyn
         }
     }
 
+    public bool ExpectsWrite => LoneWrite is not null;
+
+    protected WriteCompletions Completions { get; } = new();
+
     protected Lock Gate { get; } = new();
 
     protected TimeProvider Time => _client.Options.TimeProvider;
@@ -116,7 +120,14 @@ internal abstract class ReplicaDriver : IReplicaEffects, IResumableWaiter, IAsyn
         }
     }
 
-    public void Resume(bool inline) => Step(null)?.Resume(inline);
+    public void Resume(bool inline)
+    {
+        if (Step(null) is not { } written) return;
+        written.Resume(inline);
+        Step(null)?.Resume(inline: false);   // Sends the write's confirmation, unless the caller's next write has carried it.
+    }
+
+    public void OnThreadBlocked() => Resume(inline: false);
 
     /// <summary>Completes when a condition holds, which is evaluated under the lock. Fails when the replica stops.</summary>
     public Task WhenAsync(Func<bool> condition, CancellationToken cancellationToken = default)
@@ -203,6 +214,7 @@ internal abstract class ReplicaDriver : IReplicaEffects, IResumableWaiter, IAsyn
             (applied, LoneWrite) = (LoneWrite, null);
         }
         SendQueued();
+        Completions.Start();
         return applied;
     }
 

@@ -52,7 +52,8 @@ internal sealed class ReplicaSession(ReplicaDriver driver, MembershipClient clie
     {
         try
         {
-            return group.BeginSend(message.Encode(id, _encoder), V1.DeliveryLevel.Agreed).Task;
+            bool expectsAnswers = message is ReplicaMessage.Progress { Writes: not null };
+            return group.BeginSend(message.Encode(id, _encoder), V1.DeliveryLevel.Agreed, expectsAnswers).Task;
         }
         catch (Exception refused) when (refused is GroupSendException or ObjectDisposedException)
         {

@@ -98,7 +98,7 @@ internal sealed class StateDriver<TState, TResult>(
         write.SetOutcome(result, thrown);
         Reporter.OnWritten(write.StartedAt);
         if (write.IsLone && LoneWrite is null) LoneWrite = write;
-        else write.Resume(inline: false);
+        else Completions.Add(write);
         return thrown is null;
     }
 

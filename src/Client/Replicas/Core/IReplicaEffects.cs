@@ -3,6 +3,9 @@ namespace Membership.Client.Replicas;
 /// <summary>The outputs of a <see cref="ReplicaCore"/>. None of them may call the core before it returns.</summary>
 internal interface IReplicaEffects
 {
+    /// <summary>Whether a writer is about to be resumed, and may write again. Another <see cref="ReplicaCore.Flush"/> follows.</summary>
+    bool ExpectsWrite => false;
+
     /// <summary>Sends to the group in call order. A failure goes to <see cref="ReplicaCore.OnSendFailed"/>.</summary>
     void Multicast(ReplicaMessage message);
 

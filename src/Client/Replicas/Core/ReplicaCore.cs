@@ -17,8 +17,14 @@ internal sealed partial class ReplicaCore(ReplicaEntry self, ReplicaPolicy polic
     private bool _isFollowing;
     private bool _awaitsLeases;
 
-    // With one message in flight, writes and confirmations are batched, and a failed send leaves no gap in a writer's order.
+    // With one message in flight, writes and confirmations are batched, and a failed send leaves no gap in a writer's order. Only a batch
+    // may follow a mere confirmation at once.
     private bool _isProgressInFlight;
+    private bool _isBatchInFlight;
+
+    // The confirmation of an own batch counts here at once. It travels with the next batch, or after the commit or the next tick.
+    private bool _owesConfirmation;
+    private bool _isConfirmationOverdue;
     private bool _isRoundInFlight;
     private bool _owesAnswer;
     private bool _isReviewDue;
@@ -69,6 +75,9 @@ internal sealed partial class ReplicaCore(ReplicaEntry self, ReplicaPolicy polic
     private bool IsEstablished => MayConfirm && IsListed && _log.ConfirmedByAll is not null;
 
     private bool AwaitsConfirmation => _log.ConfirmedByAll is null || (_log.HasEnoughReplicas && _log.Committed < _log.Count);
+
+    private bool IsConfirmationDue => _log.GetConfirmed(Self.Id) != _log.Count || _exceptions.HasNews
+        || (_owesConfirmation && (_isConfirmationOverdue || (_log.Committed == _log.Count && !effects.ExpectsWrite)));
 
     public void OnMembersChanged(Member own, IReadOnlyList<Member> members, IReadOnlyList<Member> left)
     {
@@ -154,6 +163,7 @@ internal sealed partial class ReplicaCore(ReplicaEntry self, ReplicaPolicy polic
         bool isHeldUp = _lag.OnTick(_log, IsEstablished, _log.Committed - _committedAtTick);
         bool isStalled = isHeldUp || (AwaitsConfirmation && _log.Committed == _committedAtTick);
         (_committedAtTick, _isWaitingForTick, _isReviewDue) = (_log.Committed, false, true);
+        _isConfirmationOverdue = _owesConfirmation;
         if (++_ticks % ReplicaLimits.TicksPerReading == 0) (_version, _log.RecentCount) = (null, _log.Count);
         if (!IsOnline || _isRoundInFlight) return;
         _isRoundInFlight = isStalled || !IsSettled || _graceRounds > 0;
@@ -171,18 +181,24 @@ internal sealed partial class ReplicaCore(ReplicaEntry self, ReplicaPolicy polic
     /// <summary>The part of <see cref="Flush"/> that a new write needs.</summary>
     public void SendProgress()
     {
-        if (_isProgressInFlight || !MayConfirm || _awaitsLeases) return;
+        if (_isBatchInFlight || !MayConfirm || _awaitsLeases) return;
         var batch = IsEstablished && _log.HasEnoughReplicas ? Writes.TakeNext() : null;
-        if (batch is null && _log.GetConfirmed(Self.Id) == _log.Count && !_exceptions.HasNews) return;
-        (_isProgressInFlight, _log.Promised) = (true, _log.Count);
+        if (batch is null && (_isProgressInFlight || !IsConfirmationDue)) return;
+        (_isProgressInFlight, _isBatchInFlight, _owesConfirmation, _isConfirmationOverdue) = (true, batch is not null, false, false);
+        effects.Multicast(new ReplicaMessage.Progress(_log.Epoch, Promise(), _exceptions.TakeReport(), batch));
+    }
+
+    /// <summary>Notes that this replica confirms all its batches, and returns their count.</summary>
+    private long Promise()
+    {
         _confirmedMax = Math.Max(_confirmedMax, _log.Count);
-        effects.Multicast(new ReplicaMessage.Progress(_log.Epoch, _log.Count, _exceptions.TakeReport(), batch));
+        return _log.Promised = _log.Count;
     }
 
     private void OnProgress(ReplicaId from, ReplicaMessage.Progress progress)
     {
         if (!_isFollowing || progress.Epoch != _log.Epoch) return;
-        if (from == Self.Id) _isProgressInFlight = false;
+        if (from == Self.Id && (progress.Writes is not null || !_isBatchInFlight)) _isProgressInFlight = _isBatchInFlight = false;
         if (progress.Writes is { } batch)
         {
             _log.Append(batch);
@@ -192,7 +208,9 @@ internal sealed partial class ReplicaCore(ReplicaEntry self, ReplicaPolicy polic
         _isReviewDue |= isFromNewcomer;
         if (isFromNewcomer) EndTransfersTo(from);
         if (isFromNewcomer && progress.Count >= _log.RecentCount) _log.Candidates.Add(from);
-        _log.Confirm(from, progress.Count);
+        bool isOnlyOwnBatchNew = from == Self.Id && progress.Writes is not null && progress.Count == _log.Count - 1 && MayConfirm;
+        _owesConfirmation |= isOnlyOwnBatchNew;
+        _log.Confirm(from, isOnlyOwnBatchNew ? Promise() : progress.Count);
         if (_log.ConfirmedByAll is { } count && _log.HasEnoughReplicas) CommitThrough(count);
 
         var divergence = _exceptions.Compare(from, progress.Exceptions);
@@ -242,6 +260,7 @@ internal sealed partial class ReplicaCore(ReplicaEntry self, ReplicaPolicy polic
         bool replacesAnother = HasState || (generation.Founder == Self.Id && generation.Number > 1);
         (_log, _exceptions) = (new ReplicaLog(tail), new ExceptionLedger(exceptions));
         (_isFollowing, _isProgressInFlight, _stalledRounds, _proposalRounds) = (true, false, 0, 0);
+        _isBatchInFlight = _owesConfirmation = false;
         _awaitsLeases = tail.Record.AwaitsLeases && tail.Record.Lists(Self.Id);
         if (_awaitsLeases) effects.AwaitLeases(_log.Epoch);
         policy.Reads?.OnFollowing(tail, _exceptions.IsInDoubt, keepsLease);
