@@ -52,8 +52,7 @@ internal sealed class ReplicaSession(ReplicaDriver driver, MembershipClient clie
     {
         try
         {
-            bool expectsAnswers = message is ReplicaMessage.Progress { Writes: not null };
-            return group.BeginSend(message.Encode(id, _encoder), V1.DeliveryLevel.Agreed, expectsAnswers).Task;
+            return group.Post(message.Encode(id, _encoder), expectsAnswers: message is ReplicaMessage.Progress { Writes: not null });
         }
         catch (Exception refused) when (refused is GroupSendException or ObjectDisposedException)
         {
