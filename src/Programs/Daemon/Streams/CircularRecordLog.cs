@@ -27,8 +27,14 @@ internal abstract class CircularRecordLog
     /// </summary>
     public const long LargePayloadTotalBytesMax = 48L * 1024 * 1024;
 
-    /// <summary>The largest payload that is stored inside the circular buffer. Larger payloads are stored outside it.</summary>
+    /// <summary>The largest payload that is stored inside the circular buffer. Larger payloads get their own arrays.</summary>
     public const int InlineBytesMax = 16 * 1024;
+
+    /// <summary>
+    /// The largest external payload array that is reused for a later payload of the same length. Reuse avoids garbage collections, which
+    /// pause the ring.
+    /// </summary>
+    public const int ReusablePayloadBytesMax = 128 * 1024;
 
     // The index, which maps positions to offsets, has one entry per this many records.
     private const int IndexStride = 64;
@@ -39,7 +45,6 @@ internal abstract class CircularRecordLog
     private readonly byte[] _buffer;
     private readonly int _mask;
     private readonly LargePayload?[] _largePayloads = new LargePayload?[(int)(LargePayloadTotalBytesMax / InlineBytesMax) + 1];
-    private readonly PayloadSlabs _slabs = new();
     private readonly IndexEntry[] _index;
     private readonly int _headerBytes;
 
@@ -144,15 +149,15 @@ internal abstract class CircularRecordLog
         if (!record.IsLarge) return true;
         var slot = MemoryMarshal.Read<int>(payload);
         var large = IsIntact(at) ? Volatile.Read(ref _largePayloads[slot]) : null;
-        payload = large is null ? default : large.Bytes.AsSpan();
+        payload = large?.Bytes;
         return large?.Position == record.Position;
     }
 
     /// <summary>
     /// Returns true if the payload was not overwritten while the caller was reading it. Payloads larger than
-    /// <see cref="PayloadSlabs.SharedBytesMax"/> are never overwritten.
+    /// <see cref="ReusablePayloadBytesMax"/> are never overwritten.
     /// </summary>
-    internal bool IsIntact(long at, RecordPrefix record) => record.Size > PayloadSlabs.SharedBytesMax || IsIntact(at);
+    internal bool IsIntact(long at, RecordPrefix record) => record.Size > ReusablePayloadBytesMax || IsIntact(at);
 
     /// <summary>Returns true if none of the data read so far from this offset onward has been overwritten.</summary>
     private bool IsIntact(long offset)
@@ -250,6 +255,7 @@ internal abstract class CircularRecordLog
     // Stores the payload of the record that was just allocated outside the buffer, and returns its slot number.
     private int StoreLargePayload(long at, ReadOnlySpan<byte> payload)
     {
+        byte[]? bytes = null;
         while (_largeFirst < _largeNext)
         {
             ref var slot = ref _largePayloads[_largeFirst % _largePayloads.Length];
@@ -258,14 +264,13 @@ internal abstract class CircularRecordLog
                 && _largeNext - _largeFirst < _largePayloads.Length)
                 break;
             if (oldest.Offset >= _lowestValidOffset) Volatile.Write(ref _lowestValidOffset, oldest.Offset + 1);
-            _largeBytes -= oldest.Bytes.Count;
+            _largeBytes -= oldest.Bytes.Length;
             Volatile.Write(ref slot, null);
             _largeFirst++;
-            _slabs.Free(oldest.Bytes);
+            if (oldest.Bytes.Length == payload.Length && payload.Length <= ReusablePayloadBytesMax) bytes = oldest.Bytes;
         }
         Interlocked.MemoryBarrier();   // Readers must see the new floor before any data below it changes.
-        var bytes = _slabs.Allocate(payload.Length);
-        payload.CopyTo(bytes);
+        payload.CopyTo(bytes ??= GC.AllocateUninitializedArray<byte>(payload.Length));
         var free = (int)(_largeNext % _largePayloads.Length);
         Volatile.Write(ref _largePayloads[free], new LargePayload(at, _nextPosition - 1, _largeWritten, bytes));
         _largeNext++;
@@ -334,7 +339,7 @@ internal abstract class CircularRecordLog
     /// <param name="Position">The log position of the record that owns the payload.</param>
     /// <param name="CumulativeBytesBefore">The cumulative bytes of all external payloads written before this one.</param>
     /// <param name="Bytes">The payload data.</param>
-    private sealed record LargePayload(long Offset, long Position, long CumulativeBytesBefore, ArraySegment<byte> Bytes);
+    private sealed record LargePayload(long Offset, long Position, long CumulativeBytesBefore, byte[] Bytes);
 }
 
 /// <summary>The fields at the start of every log record.</summary>

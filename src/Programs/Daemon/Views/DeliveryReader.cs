@@ -47,8 +47,8 @@ internal sealed class DeliveryReader(DeliveryLog log, long offset, long position
     private bool TryCopyPayload(long recordOffset, RecordPrefix record, out ReadOnlySpan<byte> payload)
     {
         if (!log.TryGetPayload(recordOffset, record, out payload)) return false;
-        if (record.Size > PayloadSlabs.SharedBytesMax) return true;
-        if (record.Size > _payload.Length) _payload = GC.AllocateUninitializedArray<byte>(PayloadSlabs.SharedBytesMax);
+        if (record.Size > CircularRecordLog.ReusablePayloadBytesMax) return true;
+        if (record.Size > _payload.Length) _payload = GC.AllocateUninitializedArray<byte>(CircularRecordLog.ReusablePayloadBytesMax);
         payload.CopyTo(_payload);   // Copy first, because the writer may overwrite the log at any moment.
         payload = _payload.AsSpan(0, payload.Length);
         return log.IsIntact(recordOffset, record);
