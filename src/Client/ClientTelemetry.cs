@@ -161,7 +161,7 @@ public static class ClientTelemetry
 
     private static KeyValuePair<string, object?> GetDeliveryTag(DeliveryLevel level) => level is DeliveryLevel.Safe ? SafeTag : AgreedTag;
 
-    private static string FormatReasonLabel(MembershipReason reason) => reason switch
+    internal static string FormatReasonLabel(MembershipReason reason) => reason switch
     {
         MembershipReason.TimedOut => "timed_out",
         MembershipReason.NotFound => "not_found",

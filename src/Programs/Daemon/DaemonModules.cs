@@ -71,7 +71,7 @@ internal sealed class DaemonModules
         var disk = DiskProbe.Create(node.StateDirectory, node.Counters.RecordDiskError);
         var problems = CreateProblemMonitor(reload, edits, disk);
         _membership = CreateMembershipApi(problems, slowClients, leaving);
-        var checkpoints = new CheckpointApi(RingHost, node.QuorumFormatter, TimeProvider.System);
+        var checkpoints = new CheckpointApi(RingHost, node.QuorumFormatter, parts.Access.AccessControl, TimeProvider.System);
         var replicaFile = new WatchedReplicasFile(node.StateDirectory, WarnOfStateDirectory);
         var replicas = new ReplicaExitMonitor(Self.Id, checkpoints.RequestAsync, replicaFile, Logger, TimeProvider.System);
         _groups = CreateGroupApi(slowClients, fastPath, replicas, leaving);

@@ -31,7 +31,7 @@ public sealed class WholeDaemonTests : IAsyncLifetime
         Write("ca.pem", authority.CertificatePem);
         IssueCertificate(authority, CertificateUse.Node, "node", ["127.0.0.1"]);
         IssueCertificate(authority, CertificateUse.Client, "stranger", []);
-        IssueCertificate(authority, CertificateUse.Client, "admin", []);
+        foreach (var role in new[] { "read", "app", "admin" }) IssueCertificate(authority, CertificateUse.Client, role, []);
         Write("k", $"1 active {Convert.ToBase64String(SHA256.HashData("k"u8))}\n");
         Write("m.yaml", $$"""
             cluster: lab
@@ -41,7 +41,7 @@ public sealed class WholeDaemonTests : IAsyncLifetime
             api:
               tcp: "127.0.0.1:{{_tcpPort}}"
               tls: { ca: ca.pem, certificate: node.pem, key: node.key }
-              roles: { admin: ["cert:admin"] }
+              roles: { read: ["cert:read"], app: ["cert:app"], admin: ["cert:admin"] }
             """);
         _daemon = DaemonProcess.RunAsync(CommandLine.Parse(
             [
@@ -92,6 +92,31 @@ public sealed class WholeDaemonTests : IAsyncLifetime
 
         var refused = await Assert.ThrowsAsync<RpcException>(() => session.ResponseStream.MoveNext(CancellationToken.None));
         Assert.Equal("ROOT_REQUIRED", RichError.From(refused)?.Reason);
+    }
+
+    [Theory]
+    [InlineData("read", false)]
+    [InlineData("app", true)]
+    public async Task Secret_checkpoints_need_the_role_app(string role, bool isAllowed)
+    {
+        var owner = new CheckpointService.CheckpointServiceClient(_localChannel);
+        await Eventually.HoldsAsync(
+            "available checkpoints", async () => await Record.ExceptionAsync(async () => await owner.ListCheckpointsAsync(new())) is null);
+        foreach (var name in new[] { "@secret/key", "@state/a" }) await owner.PutCheckpointAsync(new() { Name = name });
+        using var channel = TlsChannel.Open(
+            new Uri($"https://127.0.0.1:{_tcpPort}"),
+            new TlsFiles { Authorities = GetPath("ca.pem"), Certificate = GetPath($"{role}.pem"), Key = GetPath($"{role}.key") });
+        var client = new CheckpointService.CheckpointServiceClient(channel);
+
+        var listed = await client.ListCheckpointsAsync(new() { Prefix = "@s" });
+        Exception?[] refusals =
+        [
+            await Record.ExceptionAsync(async () => await client.GetCheckpointAsync(new() { Name = "@secret/key" })),
+            await Record.ExceptionAsync(async () => await client.ListCheckpointsAsync(new() { Prefix = "@secret/" })),
+        ];
+
+        Assert.Equal(isAllowed ? ["@secret/key", "@state/a"] : ["@state/a"], listed.Checkpoints.Select(static each => each.Name));
+        Assert.All(refusals, each => Assert.Equal(isAllowed ? null : StatusCode.PermissionDenied, (each as RpcException)?.StatusCode));
     }
 
     private async Task<bool> IsListeningAsync()

@@ -94,6 +94,21 @@ internal sealed class AccessControl
         return response;
     }
 
+    /// <summary>Returns why a caller may not read the applications' secrets, or null. No session of the web page may.</summary>
+    public RichError? CheckSecretAccess(ServerCallContext context)
+    {
+        var caller = Identify(context);
+        var (role, because) = _roles.ResolveRole(caller);
+        if (role >= Role.App && caller is not ApiCaller.Browser) return null;
+        var message = caller is ApiCaller.Browser
+            ? "the web page does not show secret checkpoints."
+            : $"secret checkpoints require the role app; you are {caller.Identity} with the role {RoleText.Format(role)} ({because}). "
+              + DescribeRemedy(caller, Role.App);
+        return RichError.Of(StatusCode.PermissionDenied, DeniedReason, message,
+            ("method", context.Method.TrimStart('/')), ("role_needed", RoleText.Format(Role.App)), ("role", RoleText.Format(role)),
+            ("identity", caller.Identity), ("because", because));
+    }
+
     private Status? Authorize(ServerCallContext context)
     {
         var caller = Identify(context);

@@ -1,18 +1,38 @@
+using Grpc.Core;
 using Membership.Checkpoints;
+using Membership.Daemon.Access;
 using Membership.Daemon.Ring;
 using Membership.Daemon.Streams;
 using Membership.Daemon.Views;
 using Membership.Grpc.Server;
 using Membership.Links;
 using Membership.Requests;
+using Membership.V1;
 using Microsoft.AspNetCore.Routing;
 
 namespace Membership.Daemon.Checkpoints;
 
 /// <summary>Passes checkpoint requests to the ring thread. Callers are authorized before they reach this class.</summary>
-internal sealed class CheckpointApi(RingHost ring, QuorumProtoMapper names, TimeProvider time) : CheckpointRequestHandler, IDaemonModule
+/// <remarks>Applications keep keys under <c>@secret/</c>, so those checkpoints need more than the role <c>read</c>.</remarks>
+internal sealed class CheckpointApi(RingHost ring, QuorumProtoMapper names, AccessControl access, TimeProvider time)
+    : CheckpointRequestHandler, IDaemonModule
 {
+    private const string SecretPrefix = "@secret/";
+
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(10);
+
+    public override Task<GetCheckpointResponse> GetCheckpoint(GetCheckpointRequest request, ServerCallContext context) =>
+        IsSecret(request.Name) && access.CheckSecretAccess(context) is { } denial
+            ? throw denial.ToException()
+            : base.GetCheckpoint(request, context);
+
+    public override async Task<ListCheckpointsResponse> ListCheckpoints(ListCheckpointsRequest request, ServerCallContext context)
+    {
+        var denial = access.CheckSecretAccess(context);
+        if (denial is not null && IsSecret(request.Prefix)) throw denial.ToException();
+        var all = await base.ListCheckpoints(request, context);
+        return denial is null ? all : new() { Checkpoints = { all.Checkpoints.Where(static each => !IsSecret(each.Name)) } };
+    }
 
     void IDaemonModule.MapServices(IEndpointRouteBuilder services) => services.MapGrpcService(this);
 
@@ -46,6 +66,8 @@ internal sealed class CheckpointApi(RingHost ring, QuorumProtoMapper names, Time
     }
 
     protected override string NameOf(NodeId node) => names.GetDisplayName(node);
+
+    private static bool IsSecret(string name) => name.StartsWith(SecretPrefix, StringComparison.Ordinal);
 
     private sealed class SubmitCommand(CheckpointRequest request) : RingCommand
     {

@@ -1,0 +1,62 @@
+using Membership.AspNetCore.Caching;
+using Membership.Client;
+using Membership.Client.Replicas;
+using Microsoft.Extensions.Caching.Distributed;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
+
+namespace Microsoft.Extensions.DependencyInjection;
+
+/// <summary>Registers a distributed cache that has a copy in every instance of the application.</summary>
+public static class DistributedCacheServiceCollectionExtensions
+{
+    /// <summary>Registers an <see cref="IDistributedCache"/>, both without a key and with its name as the key.</summary>
+    /// <remarks>
+    /// The cache is also an <see cref="IBufferDistributedCache"/>. Reads are local, and see every acknowledged write. A call that the
+    /// cluster cannot serve throws <see cref="MembershipException"/>. The readiness check is named <c>membership-cache-NAME</c>.
+    /// Further calls with the same name only add to the options. Also calls <c>AddMembership</c>.
+    /// </remarks>
+    /// <param name="services">The service collection to add to.</param>
+    /// <param name="name">Instances that use the same name share the cache. 1 to 200 bytes of UTF-8 without control characters.</param>
+    /// <param name="configure">Configures the options.</param>
+    public static IServiceCollection AddMembershipDistributedCache(
+        this IServiceCollection services, string name, Action<MembershipCacheOptions>? configure = null)
+    {
+        AddKeyedCache(services, name);
+        if (configure is not null) services.Configure(name, configure);
+        return services.AddSingleton(provider => provider.GetRequiredKeyedService<IDistributedCache>(name));
+    }
+
+    internal static void AddKeyedCache(IServiceCollection services, string name)
+    {
+        ArgumentNullException.ThrowIfNull(services);
+        ReplicaNames.Validate(name);
+        if (services.Any(service => service.ServiceType == typeof(CacheReplica) && name.Equals(service.ServiceKey))) return;
+        services.AddOptions<MembershipCacheOptions>(name)
+            .Validate(static options => options.SizeLimit >= MembershipCacheOptions.SizeLimitMin, "SizeLimit must be at least 2 MiB.")
+            .Validate(static options => options.Timeout is { Ticks: > 0, TotalDays: <= 1 }, "Timeout must be positive and at most a day.")
+            .Validate(static options => options.AbandonAfter >= TimeSpan.Zero, "AbandonAfter must not be negative.");
+        services.AddMembership().AddHealthChecks()
+            .Add(new HealthCheckRegistration(
+                $"membership-cache-{name}", provider => new ReplicaService(GetReplica(provider)), null,
+                [MembershipServiceCollectionExtensions.ReadyTag]))
+            .Add(new HealthCheckRegistration(
+                $"membership-cache-{name}-live", provider => new ReplicaLivenessCheck(GetReplica(provider)), null,
+                [ReplicaServiceCollectionExtensions.LiveTag]));
+        services
+            .AddKeyedSingleton(name, (provider, _) => new CacheReplica(
+                provider.GetRequiredService<MembershipClient>(), name,
+                provider.GetRequiredService<IOptionsMonitor<MembershipCacheOptions>>().Get(name), GetTime(provider),
+                provider.GetService<ILogger<MembershipClient>>()))
+            .AddKeyedSingleton<IDistributedCache>(
+                name, (provider, _) => new MembershipDistributedCache(GetReplica(provider), GetTime(provider)))
+            .AddSingleton<IHostedService>(provider => new ReplicaService(GetReplica(provider)));
+
+        CacheReplica GetReplica(IServiceProvider provider) => provider.GetRequiredKeyedService<CacheReplica>(name);
+
+        static TimeProvider GetTime(IServiceProvider provider) =>
+            provider.GetService<TimeProvider>() ?? provider.GetRequiredService<MembershipClient>().Options.TimeProvider;
+    }
+}
