@@ -74,7 +74,7 @@ internal sealed class ReplicaClient(NodeActor host)
         if (isFault && !host.IsHealed) ChooseFault(daemon);
         var replica = _replica ??= CreateReplica();
         if (host.IsHealed && !_isHealed) (_isHealed, _earlierWrites, _frozenUntil) = (true, replica.Acknowledged, host.Now);
-        if (isFault || _tickAt <= host.Now) replica.Reader?.Read((int)(Milliseconds % ModelReader.Keys));
+        for (var key = 0; key < ModelReader.Keys && replica.Reader is { Waiting: < 2 * ModelReader.Keys }; key++) replica.Reader.Read(key);
         if (host.Now < _frozenUntil) return;
         if (_self is null) Join(daemon);
 
