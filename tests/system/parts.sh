@@ -28,7 +28,7 @@ declare -A system_filters=(
     [corosync]='EndToEnd.Corosync.'
     [generative]='EndToEnd.Generative.'
     [shared-state]='EndToEnd.SharedState.CursorTests'
-    [state]='EndToEnd.SharedState.CounterTests EndToEnd.SharedState.LargeStateTests'
+    [state]='SharedState.CounterTests SharedState.SessionTests SharedState.LargeStateTests SharedState.FrozenInstanceTests'
     [ties]='EndToEnd.Ties. EndToEnd.WitnessCommandTests'
     [lab]='EndToEnd.LabTests'
     [host-addresses]='EndToEnd.HostAddresses.'
@@ -144,15 +144,16 @@ system_corosync() {
 # A leader's cursor through the loss of each node.
 system_shared-state() { run_system_part shared-state '^tests/system/EndToEnd/'; }
 
-# Replicated state in ASP.NET processes, under the faults that MEMBERSHIP_TEST_SEED draws for MEMBERSHIP_FAULT_MINUTES, and the
-# snapshots of a large state.
+# A replicated dictionary and sessions in ASP.NET processes, side by side under the faults that MEMBERSHIP_TEST_SEED draws for
+# MEMBERSHIP_FAULT_MINUTES (2). Then the snapshots of 200 MiB of state, and the reads of a cache beside a frozen instance.
 system_state() {
     local test logs=()
     tests/system/Upgrade/earlier-sdk.sh e68b6136 || return 1
     echo "seed ${MEMBERSHIP_TEST_SEED:-1}; the steps appear in .build/state/*/steps"
     rm -rf .build/state
-    run_state_test CounterTests
+    (run_state_test CounterTests & run_state_test SessionTests; wait)
     run_state_test LargeStateTests
+    run_state_test FrozenInstanceTests
     for test in .build/state/*; do
         logs+=("$test/log")
         cat "$test/steps" "$test/log"

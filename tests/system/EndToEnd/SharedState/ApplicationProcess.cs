@@ -12,6 +12,7 @@ internal sealed class ApplicationProcess : IDisposable
     private static readonly TimeSpan ExitTimeout = TimeSpan.FromSeconds(60);
 
     private readonly List<DaemonProcess> _runs = [];
+    private readonly int _host;
     private readonly string _namespace;
     private readonly string _socket;
     private readonly string[] _environment;
@@ -27,7 +28,7 @@ internal sealed class ApplicationProcess : IDisposable
         _environment = host < VirtualNetwork.FirstExternalHost
             ? [$"MBR_SOCKET={cluster.Node(host).SocketPath}"]
             : [$"MBR_SOCKET={endpoints}", $"MBR_TLS_CA={tls}/ca.pem", $"MBR_TLS_CERT={tls}/app.pem", $"MBR_TLS_KEY={tls}/app.key"];
-        (Program, _arguments) = (program, arguments);
+        (_host, Program, _arguments) = (host, program, arguments);
         _http = new HttpClient(new SocketsHttpHandler { UseProxy = false, UseCookies = false, ConnectCallback = ConnectAsync })
         {
             BaseAddress = new Uri("http://application/"),
@@ -38,7 +39,7 @@ internal sealed class ApplicationProcess : IDisposable
     /// <summary>The assembly that the next <see cref="Start"/> runs.</summary>
     public string Program { get; set; }
 
-    public string Log => string.Join('\n', _runs.TakeLast(2).Select(run => $"---- application in {_namespace} ----\n{run.Log}"));
+    public string Log => string.Join('\n', _runs.TakeLast(2).Select(run => $"---- {this} ----\n{run.Log}"));
 
     /// <summary>Returns the assembly of a project in <c>tests/support</c>, built in this repository or in a tree below it.</summary>
     public static string FindProgram(string project, string tree = ".") => Path.Combine(
@@ -87,6 +88,8 @@ internal sealed class ApplicationProcess : IDisposable
             return null;
         }
     }
+
+    public override string ToString() => $"the application on host {_host}";
 
     public void Dispose()
     {
