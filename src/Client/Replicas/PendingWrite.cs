@@ -8,6 +8,7 @@ internal sealed class PendingWrite<TResult>(byte[] command, long startedAt, bool
     private CancellationTokenRegistration _cancellation;
     private TResult _result = default!;   // SetOutcome precedes its use.
     private Exception? _failure;
+    private volatile bool _isCanceled;
 
     public byte[] Command => command;
 
@@ -17,10 +18,10 @@ internal sealed class PendingWrite<TResult>(byte[] command, long startedAt, bool
 
     public bool IsExtended { get; init; }
 
-    public bool IsAbandoned => _failure is not null || Task.IsCompleted;
+    public bool IsAbandoned => _failure is not null || _isCanceled || Task.IsCompleted;
 
     public void CancelWith(CancellationToken cancellationToken) => _cancellation = cancellationToken.UnsafeRegister(
-        static (write, token) => ((PendingWrite<TResult>)write!).TrySetCanceled(token), this);   // The state is this write.
+        static (write, token) => ((PendingWrite<TResult>)write!).Cancel(token), this);   // The state is this write.
 
     public void SetOutcome(TResult result, Exception? thrown) => (_result, _failure) = (result, _failure ?? thrown);
 
@@ -36,6 +37,14 @@ internal sealed class PendingWrite<TResult>(byte[] command, long startedAt, bool
     {
         if (inline) Complete();
         else ThreadPool.UnsafeQueueUserWorkItem(static write => write.Complete(), this, preferLocal: false);
+    }
+
+    // One token may cancel many pipelined writes, whose callers must not run one after the other on its thread.
+    private void Cancel(CancellationToken token)
+    {
+        _isCanceled = true;
+        if (IsLone) TrySetCanceled(token);
+        else ThreadPool.UnsafeQueueUserWorkItem(write => write.TrySetCanceled(token), this, preferLocal: false);
     }
 
     private void Complete()

@@ -39,6 +39,19 @@ public sealed class ReplicatedStateTests : IAsyncLifetime
     }
 
     [Fact(Timeout = Limit)]
+    public async Task Caller_that_blocks_its_thread_delays_neither_later_writes_nor_other_replicas()
+    {
+        var (first, second) = (await OpenAsync(1), await OpenAsync(2));
+        Task[] writes = [.. Enumerable.Range(0, 100).Select(key => first.SetAsync($"{key}", "value"))];
+
+        bool[] haveSeenAll = await Task.WhenAll(writes[..3].Select(write => write.ContinueWith(
+            _ => SpinWait.SpinUntil(() => writes[^1].IsCompleted && second.Count == writes.Length, Limit / 2),
+            CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default)));
+
+        Assert.Equal([true, true, true], haveSeenAll);
+    }
+
+    [Fact(Timeout = Limit)]
     public async Task Replica_joins_although_the_checkpoints_are_full()
     {
         var (first, checkpoints) = (await OpenAsync(1), _cluster.Client(3).Checkpoints);
