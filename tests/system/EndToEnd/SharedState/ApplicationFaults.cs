@@ -7,8 +7,6 @@ namespace Membership.EndToEnd.SharedState;
 /// <summary>Injects and repairs each kind of fault in a shuffled order, with random victims and durations.</summary>
 internal sealed class ApplicationFaults(NamespaceCluster cluster, IReadOnlyList<ApplicationProcess> applications, Action<string> report)
 {
-    private static readonly TimeSpan ExitTimeout = TimeSpan.FromSeconds(60);
-
     private readonly Random _random = new(TestSeedSource.Next());
 
     private enum Kind
@@ -83,7 +81,7 @@ internal sealed class ApplicationFaults(NamespaceCluster cluster, IReadOnlyList<
                 break;
             case Kind.RestartDaemon:
                 node.Daemon.Terminate();
-                await node.Daemon.WaitForExitAsync(ExitTimeout);
+                await node.Daemon.WaitForExitAsync(ApplicationTest.Deadline);
                 node.Start();
                 break;
             case Kind.KillAllDaemons:
@@ -102,7 +100,7 @@ internal sealed class ApplicationFaults(NamespaceCluster cluster, IReadOnlyList<
                 throw new UnreachableException($"unknown fault: {kind}");
         }
 
-        await cluster.WaitForViewAsync(NamespaceCluster.FormationTimeout);
+        await cluster.WaitForViewAsync(ApplicationTest.Deadline);
 
         Task PartitionAsync(params int[][] partitions) => HoldAsync(() => cluster.Network.Partition(partitions), Heal);
 

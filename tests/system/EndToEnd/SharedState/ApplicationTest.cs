@@ -6,6 +6,9 @@ namespace Membership.EndToEnd.SharedState;
 /// <summary>The base class for tests that run applications on three nodes and on a remote host.</summary>
 public abstract class ApplicationTest(ITestOutputHelper output) : ClusterTest(output)
 {
+    /// <summary>Only a failing test waits that long for a view or an exit, even with two clusters on one host.</summary>
+    internal static readonly TimeSpan Deadline = TimeSpan.FromSeconds(60);
+
     private readonly List<ApplicationProcess> _applications = [];
 
     private protected IReadOnlyList<ApplicationProcess> Applications => _applications;
@@ -22,7 +25,7 @@ public abstract class ApplicationTest(ITestOutputHelper output) : ClusterTest(ou
         foreach (var action in new[] { "init", "issue app", "issue node --node --san 10.98.0.1 --san 10.98.0.2 --san 10.98.0.3" })
             ExternalCommand.Run(ExecutablesUnderTest.CliPath, ["ca", .. action.Split(' '), "--dir", $"{Cluster.Folder}/tls"]);
         foreach (var node in Cluster.Nodes) node.Start();
-        await Cluster.WaitForViewAsync(NamespaceCluster.FormationTimeout);
+        await Cluster.WaitForViewAsync(Deadline);
     }
 
     /// <summary>Starts one more application on each of the hosts at once, and waits until all are ready.</summary>

@@ -10,7 +10,6 @@ namespace Membership.EndToEnd.SharedState;
 public sealed class LargeStateTests(ITestOutputHelper output) : ApplicationTest(output)
 {
     private const int BlocksIn200MiB = 200 * 1024 / 32;
-    private static readonly TimeSpan ExitTimeout = TimeSpan.FromSeconds(60);
 
     private int _blocks;
 
@@ -32,10 +31,10 @@ public sealed class LargeStateTests(ITestOutputHelper output) : ApplicationTest(
     private async Task RestartDaemonAsync(ClusterNode node, int blocksMeanwhile)
     {
         node.Daemon.Terminate();
-        await node.Daemon.WaitForExitAsync(ExitTimeout);
+        await node.Daemon.WaitForExitAsync(Deadline);
         await AppendAsync(Applications[2], blocksMeanwhile);
         node.Start();
-        await Cluster.WaitForViewAsync(NamespaceCluster.FormationTimeout);
+        await Cluster.WaitForViewAsync(Deadline);
     }
 
     private async Task AppendAsync(ApplicationProcess application, int blocks)
