@@ -386,9 +386,15 @@ public sealed class MembershipClient : IMembershipClient, IAsyncDisposable
     internal Replicas.ReplicaDriverSet ReplicaDrivers { get; } = new();
 
     /// <summary>Creates a further group session, which the caller disposes.</summary>
-    internal GroupStream CreateGroupStream(string label, TimeSpan defaultLease) => new(
+    internal GroupStream CreateGroupStream(string label, TimeSpan defaultLease, Func<bool>? isResponsive = null) => new(
         _calls, _daemons.FastPathAddress,
-        _options with { Label = label, GroupLease = _options.GroupLease ?? _options.LockLease ?? defaultLease }, _random);
+        _options with
+        {
+            Label = label,
+            GroupLease = _options.GroupLease ?? _options.LockLease ?? defaultLease,
+            IsResponsive = isResponsive,
+        },
+        _random);
 
     /// <summary>Creates a client with the given random number source. Used by tests.</summary>
     internal static MembershipClient Create(MembershipClientOptions options, Func<Random> random)

@@ -157,6 +157,9 @@ public sealed record MembershipClientOptions
     /// <summary>False in a test cluster, where waiting changes nothing.</summary>
     internal bool RetriesCheckpoints { get; init; } = true;
 
+    /// <summary>If set, the lease of the group session is renewed only while this returns true.</summary>
+    internal Func<bool>? IsResponsive { get; init; }
+
     /// <summary>Validates the options. Returns one sentence for each error, or an empty list if they are valid.</summary>
     public IReadOnlyList<string> Check()
     {

@@ -21,7 +21,8 @@ internal sealed class CacheReplica : IReplica, IDisposable
     {
         (_timeout, _sizeLimit, _metrics) = (options.Timeout, options.SizeLimit, new CacheMetrics(name));
         _deadlines = new CallDeadlines(options.Timeout, client.Options.TimeProvider);
-        var hooks = new StateHooks<CacheState>(CreateState, (source, _) => Task.FromResult(CreateState().Load(source)))
+        var hooks = new StateHooks<CacheState>(
+            CreateState, (source, _) => Task.FromResult(CreateState().Load(source)), static state => state.Schedule)
         {
             OnTickAsFirstReplica = RemoveExpired,
             KeyOf = CacheCommands.KeyOf,

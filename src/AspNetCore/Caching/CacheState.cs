@@ -24,6 +24,8 @@ internal sealed class CacheState(TimeProvider time, Action? onEvicted) : IReplic
 
     public int Count => _entries.Count;
 
+    public ExpirySchedule Schedule => _schedule;
+
     public long Size { get; private set; }
 
     public static Task<CacheState> LoadAsync(Stream source, int format) => Task.FromResult(new CacheState().Load(source));

@@ -93,7 +93,7 @@ internal sealed class MembershipDistributedCache(CacheReplica replica, TimeProvi
         try
         {
             var fresh = replica.WaitUntilFreshAsync(key);
-            if (!fresh.IsCompletedSuccessfully) fresh.AsTask().GetAwaiter().GetResult();
+            if (!fresh.IsCompletedSuccessfully) BlockingWait.Wait(fresh.AsTask());
             return replica.Read(key);
         }
         catch (Exception failure) when (Explain(failure, isWrite: false, CancellationToken.None) is { } explained)
@@ -123,7 +123,9 @@ internal sealed class MembershipDistributedCache(CacheReplica replica, TimeProvi
         ArgumentNullException.ThrowIfNull(key);
         try
         {
-            ThrowIfIncomplete(start().GetAwaiter().GetResult());
+            var write = start();
+            BlockingWait.Wait(write);
+            ThrowIfIncomplete(write.GetAwaiter().GetResult());
         }
         catch (Exception failure) when (Explain(failure, isWrite: true, CancellationToken.None) is { } explained)
         {

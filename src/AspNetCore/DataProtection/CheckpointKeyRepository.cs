@@ -1,6 +1,7 @@
 using System.Diagnostics.Metrics;
 using System.Text;
 using System.Xml.Linq;
+using Membership.AspNetCore.Caching;
 using Membership.Client;
 using Microsoft.AspNetCore.DataProtection.Repositories;
 using Microsoft.Extensions.DependencyInjection;
@@ -78,7 +79,7 @@ internal sealed class CheckpointKeyRepository(MembershipClient client, string na
     {
         try
         {
-            work.GetAwaiter().GetResult();
+            BlockingWait.Wait(work);
         }
         finally
         {

@@ -144,6 +144,9 @@ internal abstract class ReplicaDriver : IReplicaEffects, IResumableWaiter, IAsyn
         lock (Gate) return Core.HasState || _awaitsDaemon || (failure.IsTransient && failure.Reason != MembershipReason.Unavailable);
     }
 
+    /// <summary>False while the application's code keeps the replica's lock, for example in an <c>Apply</c> that hangs.</summary>
+    public bool IsTicking() => Time.GetElapsedTime(Volatile.Read(ref _tickedAt)) <= ReplicaLimits.Tick * ReplicaLimits.GraceRounds;
+
     /// <summary>Adds a cause to the description of a phase.</summary>
     public void NoteObstacle(ReplicaPhase phase, string text)
     {
@@ -157,6 +160,8 @@ internal abstract class ReplicaDriver : IReplicaEffects, IResumableWaiter, IAsyn
     public abstract void Save(OutgoingTransfer transfer, int format);
 
     public abstract void Load(IncomingTransfer transfer, int format);
+
+    public abstract void SetAge(TimeSpan age);
 
     public abstract void Clear();
 

@@ -6,10 +6,10 @@ namespace Membership.Client.Replicas;
 /// <remarks>The group has a session of its own, so that no other group's unread messages can delay a confirmation.</remarks>
 internal sealed class ReplicaSession(ReplicaDriver driver, MembershipClient client, ReplicaId id, string name) : IAsyncDisposable
 {
-    /// <summary>The daemon disconnects a frozen replica after this time, so that the cluster's status shows it as absent.</summary>
+    /// <summary>The daemon disconnects a frozen or hung replica after this time, so that the cluster's status shows it as absent.</summary>
     private static readonly TimeSpan DefaultLease = TimeSpan.FromSeconds(10);
 
-    private readonly GroupStream _stream = client.CreateGroupStream(ReplicaNames.GetLabel(id), DefaultLease);
+    private readonly GroupStream _stream = client.CreateGroupStream(ReplicaNames.GetLabel(id), DefaultLease, driver.IsTicking);
     private readonly ConcurrentQueue<ReplicaMessage> _outgoing = new();
     private readonly ConcurrentQueue<Task> _receipts = new();
     private readonly SingleWorkerGate _senderGate = new(startsBusy: false);

@@ -137,6 +137,8 @@ internal sealed class StateDriver<TState, TResult>(
             });
         });
 
+    public override void SetAge(TimeSpan age) => hooks?.ScheduleOf(_state).Age = age;
+
     public override void Clear()
     {
         _state = hooks?.Create() ?? new();

@@ -6,7 +6,9 @@ internal delegate int? KeyOfCommand(ReadOnlySpan<byte> command);
 /// <summary>What a state of the SDK itself needs beyond <see cref="IReplicatedState{TSelf, TResult}"/>.</summary>
 /// <param name="Create">Creates the empty state.</param>
 /// <param name="LoadAsync">Creates a state from a snapshot and its format.</param>
-internal sealed record StateHooks<TState>(Func<TState> Create, Func<Stream, int, Task<TState>> LoadAsync)
+/// <param name="ScheduleOf">Returns the deadlines of a state's entries.</param>
+internal sealed record StateHooks<TState>(
+    Func<TState> Create, Func<Stream, int, Task<TState>> LoadAsync, Func<TState, ExpirySchedule> ScheduleOf)
 {
     /// <summary>Called under the replica's lock at each tick, while this replica is active and the first listed. It may write.</summary>
     public Action<TState>? OnTickAsFirstReplica { get; init; }

@@ -21,6 +21,9 @@ internal interface IReplicaEffects
     /// <summary>Applies a committed command, and acknowledges it if it is this replica's own. Returns false if it threw.</summary>
     bool Apply(ReadOnlySpan<byte> command, IReplicaWrite? own);
 
+    /// <summary>Reports how long ago the following commands were committed elsewhere, so that what they store expires in time.</summary>
+    void SetAge(TimeSpan age);
+
     /// <summary>Captures the state now, and passes it to <see cref="ReplicaCore.SendChunk"/> later.</summary>
     void Save(OutgoingTransfer transfer, int format);
 

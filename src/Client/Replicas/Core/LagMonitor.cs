@@ -54,7 +54,9 @@ internal sealed class LagMonitor(ReplicaId self)
     public IEnumerable<ReplicaEntry> FindSlow(IReadOnlyList<ReplicaEntry> list) =>
         list.Where(replica => IsSlow(replica.Id)).Take(list.Count - GetNeeded(list));
 
-    public bool MayReturn(ReplicaId id) => !_laggards.TryGetValue(id, out var laggard) || laggard.Entry.DelayRounds == 0
+    /// <summary>Whether a replica may join a list. One that lacks replicas takes any, because a slow copy is better than none.</summary>
+    public bool MayReturn(ReplicaId id, IReadOnlyList<ReplicaEntry> list) =>
+        !_laggards.TryGetValue(id, out var laggard) || laggard.Entry.DelayRounds == 0 || list.Count < GetNeeded(list)
         || (_ticks - laggard.Since >= laggard.Entry.DelayRounds && !_scores.ContainsKey(id));
 
     /// <summary>Returns the laggards of the next record. One pause of a replica is only noted, and costs it no delay.</summary>

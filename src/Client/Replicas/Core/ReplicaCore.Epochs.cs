@@ -66,7 +66,7 @@ internal sealed partial class ReplicaCore
     private IEnumerable<ReplicaEntry> Newcomers => _roster.Responsive.Select(static peer => peer.Sender)
         .Where(peer => _log.Candidates.Contains(peer.Id) && !Known.Lists(peer.Id) && !_log.Diverged.Contains(peer.Id))
         .Where(peer => _log.Epoch.Generation == Known.Epoch.Generation && peer.Format >= Known.Format)
-        .Where(peer => !(peer.Id.IsLegacy && Known.IsExtended) && _lag.MayReturn(peer.Id))
+        .Where(peer => !(peer.Id.IsLegacy && Known.IsExtended) && _lag.MayReturn(peer.Id, Known.Replicas))
         .DistinctBy(static peer => peer.Id);
 
     /// <summary>Takes the checkpoint's record and version, with those of its replicas whose exit this host can prove.</summary>
@@ -191,7 +191,7 @@ internal sealed partial class ReplicaCore
         var record = new ReplicaRecord(Known.Epoch with { Number = Known.Epoch.Number + 1 }, format, list)
         {
             Reserves = list.Length < 2 ? SelectReserves(Known.Holders) : [],
-            Laggards = _lag.Update(Known, dropped.Where(replica => !_log.Diverged.Contains(replica.Id)), _roster),
+            Laggards = list.Length < 2 ? [] : _lag.Update(Known, dropped.Where(replica => !_log.Diverged.Contains(replica.Id)), _roster),
             IsExtended = Known.IsExtended || WantsExtension,
             AwaitsLeases = IsCache && (dropped.Count > 0 || !sawEstablished),
         };
@@ -229,8 +229,9 @@ internal sealed partial class ReplicaCore
     private ReplicaEntry[] SelectReserves(IEnumerable<ReplicaEntry> holders) =>
         IsCache ? [] : [.. holders.Where(replica => replica.Id != Self.Id && !IsGone(replica.Id))];
 
+    // A paused replica counts, because it will return. An absent reserve does not, because its host may be lost for good.
     private ReplicaEntry? FindLegacyReplica() =>
-        Known.Holders.Concat(_roster.Responsive.Select(static peer => peer.Sender)).FirstOrDefault(static replica => replica.Id.IsLegacy);
+        Known.Replicas.Concat(_roster.Connected).FirstOrDefault(static replica => replica.Id.IsLegacy);
 
     private bool OffersCopy(ReplicaEntry reserve) => reserve.Id == Self.Id
         ? HasCopy

@@ -100,7 +100,7 @@ internal sealed partial class ReplicaCore
         EndTransfersTo(id.Newcomer);
         bool servesEpoch = id.Newcomer.IsLegacy ? ask.Epoch == _log.Epoch : ask.Epoch.IsAtMost(_log.Epoch);
         if (!_isFollowing || !servesEpoch || _log.Record.Replicas[0].Id != Self.Id || _log.Record.Lists(id.Newcomer)) return;
-        var missed = ask.Committed is { } count ? _history.FindSince(count) : null;
+        var missed = ask.Committed is { } count ? _history.FindSince(count, _ticks) : null;
         var transfer = new OutgoingTransfer(id, sender, _log.Committed) { Missed = missed };
         _outgoing.Add(transfer);
         effects.Multicast(new ReplicaMessage.Offer(id, _log.Capture(_log.Record), _exceptions.Capture())
@@ -152,16 +152,21 @@ internal sealed partial class ReplicaCore
         transfer.Unread.Enqueue(chunk.Data);
         if (!offer.IsFromLog) return;
         for (var batches = new ReplicaDecoder(ReadChunk(transfer).Span); !batches.IsAtEnd;)
-            transfer.Missed.Add(WriteBatch.Decode(ref batches));
+            transfer.Missed.Add(MissedBatch.Decode(ref batches));
         if (transfer.IsComplete) CatchUp(transfer, offer);
     }
 
     private void CatchUp(IncomingTransfer transfer, ReplicaMessage.Offer offer)
     {
         long start = offer.Tail.Committed - transfer.Missed.Count;
-        var tail = new LogTail(offer.Tail.Record, start, [.. transfer.Missed, .. offer.Tail.Batches]);
+        var tail = new LogTail(offer.Tail.Record, start, [.. transfer.Missed.Select(static each => each.Batch), .. offer.Tail.Batches]);
         Follow(tail.From(_log.Committed), _exceptions.Capture(), keepsLease: false);
-        CommitThrough(offer.Tail.Committed);
+        foreach (var missed in transfer.Missed)
+        {
+            effects.SetAge(missed.Ticks * ReplicaLimits.Tick);
+            CommitThrough(++start);
+        }
+        effects.SetAge(TimeSpan.Zero);
         if (_exceptions.Compare(transfer.Donor, offer.Exceptions) != Divergence.None)
         {
             _hasDiverged = true;

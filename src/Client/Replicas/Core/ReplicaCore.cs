@@ -250,7 +250,7 @@ internal sealed partial class ReplicaCore(ReplicaEntry self, ReplicaPolicy polic
             var commands = new ReplicaDecoder(batch.Commands);
             for (int index = 0; !commands.IsAtEnd; index++) _exceptions.OnApplied(!effects.Apply(commands.Bytes(), own?[index]));
             _stalledRounds = 0;
-            _history.Add(batch, _outgoing);
+            _history.Add(batch, _ticks, _outgoing);
         }
     }
 

@@ -9,13 +9,15 @@ internal sealed class ReplicaRoster
     public IEnumerable<ReplicaMessage.Heartbeat> Responsive =>
         _peers.Values.Where(static peer => !peer.IsLate).Select(static peer => peer.Heartbeat).OfType<ReplicaMessage.Heartbeat>();
 
+    /// <summary>The replicas in the group, including the late ones.</summary>
+    public IEnumerable<ReplicaEntry> Connected => _peers.Values.Select(static peer => peer.Heartbeat?.Sender).OfType<ReplicaEntry>();
+
     /// <summary>Whether every member has introduced itself or is late, so that the missing replicas are known.</summary>
     public bool IsComplete => _peers.Values.All(static peer => peer.Heartbeat is not null || peer.IsLate);
 
     public bool IsResponsive(ReplicaId id) => Responsive.Any(heartbeat => heartbeat.Sender.Id == id);
 
-    /// <summary>Whether a replica is in the group, even if it is late.</summary>
-    public bool IsConnected(ReplicaId id) => _peers.Values.Any(peer => peer.Heartbeat?.Sender.Id == id);
+    public bool IsConnected(ReplicaId id) => Connected.Any(replica => replica.Id == id);
 
     public void Add(Member member) => _peers.TryAdd(member, new Peer());
 

@@ -19,7 +19,7 @@ internal sealed class OutgoingTransfer(TransferId id, Member newcomer, long comm
     public long Committed => committed;
 
     /// <summary>The missed batches that are still to be sent. Null for a snapshot, and after the last chunk.</summary>
-    public Queue<WriteBatch>? Missed { get; set; }
+    public Queue<MissedBatch>? Missed { get; set; }
 
     /// <summary>This count and the following are in chunks.</summary>
     public long Sent { get; set; }
@@ -61,7 +61,7 @@ internal sealed class IncomingTransfer(TransferId id, ReplicaEpoch epoch, Replic
 
     public List<(ReplicaId From, ReplicaMessage.Progress Progress)> Backlog { get; } = [];
 
-    public List<WriteBatch> Missed { get; } = [];
+    public List<MissedBatch> Missed { get; } = [];
 
     /// <summary>Whether later messages may have a gap (R2). The transfer then yields an old copy, which catches up by another.</summary>
     public bool HasBacklogEnded { get; private set; }

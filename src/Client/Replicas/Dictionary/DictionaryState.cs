@@ -23,6 +23,8 @@ internal sealed class DictionaryState(TimeProvider time) : IReplicatedState<Dict
 
     public int Count => _count;
 
+    public ExpirySchedule Schedule => _schedule;
+
     public EntryChanged? OnChanged { get; set; }
 
     public static Task<DictionaryState> LoadAsync(Stream source, int format) => Task.FromResult(Load(source, TimeProvider.System));

@@ -27,6 +27,9 @@ internal sealed class ExpirySchedule(TimeProvider time)
     /// <summary>The time on the scale of the deadlines. Any thread may read it.</summary>
     public TimeSpan Now => time.GetElapsedTime(_origin);
 
+    /// <summary>How long ago the command that is being applied was committed. Zero unless the replica is catching up.</summary>
+    public TimeSpan Age { get; set; }
+
     /// <summary>Applies a command of <see cref="RemoveExpired"/>.</summary>
     public static void ApplyRemovals(ReadOnlySpan<byte> command, ExpireEntry expire)
     {
@@ -37,7 +40,7 @@ internal sealed class ExpirySchedule(TimeProvider time)
     public TimeSpan ToDeadline(TimeSpan lifetime)
     {
         var now = Now;
-        return lifetime < TimeSpan.MaxValue - now ? now + lifetime : TimeSpan.MaxValue;
+        return lifetime < TimeSpan.MaxValue - now ? now - Age + lifetime : TimeSpan.MaxValue;
     }
 
     /// <summary>Converts a deadline for a snapshot. The result is negative if the deadline has passed.</summary>

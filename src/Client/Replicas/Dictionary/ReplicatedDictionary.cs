@@ -24,6 +24,7 @@ public sealed class ReplicatedDictionary<TValue> : IReplica, IReadOnlyDictionary
 {
     private readonly StateDriver<DictionaryState, bool> _driver;
     private readonly IValueCodec<TValue> _codec;
+    private readonly SemaphoreSlim[] _retryTurns = [.. Enumerable.Range(0, 64).Select(static _ => new SemaphoreSlim(1))];
     private ImmutableArray<DictionaryWatcher> _watchers = [];
 
     internal ReplicatedDictionary(
@@ -33,7 +34,8 @@ public sealed class ReplicatedDictionary<TValue> : IReplica, IReadOnlyDictionary
         ArgumentNullException.ThrowIfNull(codec);
         _codec = codec;
         var time = client.Options.TimeProvider;
-        var hooks = new StateHooks<DictionaryState>(() => new(time), (source, _) => Task.FromResult(DictionaryState.Load(source, time)))
+        var hooks = new StateHooks<DictionaryState>(
+            () => new(time), (source, _) => Task.FromResult(DictionaryState.Load(source, time)), static state => state.Schedule)
         {
             OnTickAsFirstReplica = RemoveExpired,
         };
@@ -129,7 +131,24 @@ public sealed class ReplicatedDictionary<TValue> : IReplica, IReadOnlyDictionary
     {
         ArgumentNullException.ThrowIfNull(update);
         if (!_driver.IsReadable) await SynchronizeAsync(cancellationToken).ConfigureAwait(false);
-        while (true)
+        if (await TryAsync().ConfigureAwait(false) is (true, var first)) return first;
+
+        // Only one of the concurrent attempts on a key succeeds, so the losers of this process take turns.
+        var turn = _retryTurns[(uint)key.GetHashCode(StringComparison.Ordinal) % _retryTurns.Length];
+        await turn.WaitAsync(cancellationToken).ConfigureAwait(false);
+        try
+        {
+            while (true)
+            {
+                if (await TryAsync().ConfigureAwait(false) is (true, var written)) return written;
+            }
+        }
+        finally
+        {
+            turn.Release();
+        }
+
+        async Task<(bool IsWritten, TValue Value)> TryAsync()
         {
             var current = Find(key);
             var value = current is { } found ? update(key, _codec.Decode(found.Value)) : addValue;
@@ -142,7 +161,7 @@ public sealed class ReplicatedDictionary<TValue> : IReplica, IReadOnlyDictionary
                     DictionaryAction.Update, key, _codec.Encode(value), DictionaryCommand.GetFingerprint(stored), cancellationToken),
                 _ => TrySetAsync(key, value, current?.ComputeVersion() ?? EntryVersion.None, timeToLive, cancellationToken),
             };
-            if (await write.ConfigureAwait(false)) return value;
+            return (await write.ConfigureAwait(false), value);
         }
     }
 

@@ -117,8 +117,10 @@ internal sealed class ReplicaClient(NodeActor host)
 
     private void ChooseFault(NodeDriver daemon)
     {
-        if (host.Choose(null, null, null, null, null, "freezes", "freezes", "disconnects", "kills") is not { } fault) return;
+        if (host.Choose(null, null, null, null, null, "freezes", "freezes", "disconnects", "kills", "spoils") is not { } fault) return;
         host.Log($"{fault} its replica");
+        _replica?.IsFlaky = fault == "spoils";
+        if (fault == "spoils") return;
         _frozenUntil = host.Now + TimeSpan.FromMilliseconds(host.Choose(0, 300, 1500, 4000));
         if (fault == "freezes") return;
         if (_self is { } self) daemon.Node.EndSession(host.Now, self.Session, daemon);

@@ -56,6 +56,9 @@ internal sealed class ModelReplica : IReplicaEffects
 
     public bool IsStopped { get; private set; }
 
+    /// <summary>The age of the oldest batch that this replica has got by catching up.</summary>
+    public TimeSpan GreatestAge { get; private set; }
+
     public int Saves { get; private set; }
 
     public int Refused { get; private set; }
@@ -167,6 +170,8 @@ internal sealed class ModelReplica : IReplicaEffects
     }
 
     void IReplicaEffects.Load(IncomingTransfer transfer, int format) => _load = (transfer, []);
+
+    void IReplicaEffects.SetAge(TimeSpan age) => GreatestAge = age > GreatestAge ? age : GreatestAge;
 
     void IReplicaEffects.Clear() => (Applied, _hasChanged) = ([], true);
 

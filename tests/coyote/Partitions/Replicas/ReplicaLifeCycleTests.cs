@@ -136,6 +136,34 @@ public sealed class ReplicaLifeCycleTests
         Assert.Equal(ReplicaPhase.Active, world.Replicas[1].Core.Phase);
     }
 
+    [Fact]
+    public void Slow_replica_returns_at_once_when_the_list_needs_it()
+    {
+        var world = new ReplicaWorld(3, minimum: 2).Settle();
+        Stutter(world, stalls: 7);
+        Assert.Equal(ReplicaPhase.TooSlow, world.Replicas[0].Core.Phase);
+
+        world.Frozen.Add(1);
+        world.Replicas[2].Write();
+        world.Run(ReplicaLimits.LateRounds + 5);
+
+        Assert.Equal((ReplicaPhase.Active, 0), (world.Replicas[0].Core.Phase, world.Replicas[2].Outstanding));
+    }
+
+    [Fact]
+    public void Missed_batches_arrive_with_their_age()
+    {
+        var world = new ReplicaWorld(3).Settle();
+        world.DropByFreezing(1);
+        world.Replicas[2].Write();
+        world.Run(40);
+
+        world.Frozen.Clear();
+        world.Run(1);
+
+        Assert.InRange(world.Replicas[1].GreatestAge / ReplicaLimits.Tick, 40, 60);
+    }
+
     /// <summary>Replica 0 runs for a moment after every five ticks, while replica 2 writes without a break.</summary>
     private static void Stutter(ReplicaWorld world, int stalls)
     {

@@ -236,6 +236,7 @@ public sealed class ReplicaRuleTests
         world.Replace(0, isLegacy: true);
         var writer = world.Settle().Replicas[2];
 
+        world.DropByFreezing(0);
         writer.Write(isExtended: true);
         writer.Write();
         world.Run(1);
