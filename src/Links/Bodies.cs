@@ -35,7 +35,7 @@ internal enum DatagramBodyKind : byte
     /// <summary>An upper-layer frame that any receiver accepts.</summary>
     Frame,
 
-    /// <summary>An upper-layer frame that is valid for only one node, incarnation and link.</summary>
+    /// <summary>An upper-layer frame that is valid for only one node, incarnation and link, such as a token.</summary>
     TargetedFrame,
 
     /// <summary>A fragment of a <see cref="Frame"/>.</summary>
@@ -78,6 +78,10 @@ internal readonly record struct DatagramDestination(NodeId Node, ulong ShortInca
 /// <summary>
 /// The sender's view of connectivity. It is the body of heartbeats, probes and probe replies, and follows the kind and the target.
 /// </summary>
+/// <remarks>
+/// Sequence u32, flags u8 (bit 0: neighbour), links u8, reachable nodes u64, timestamp u32, echo u32, delay u32. With node ids, the
+/// reachable nodes come last. The round-trip time is now - echo - delay, so measuring it needs no additional reply.
+/// </remarks>
 /// <param name="Sequence">The report's sequence number for this target and link. Gaps indicate packet loss.</param>
 /// <param name="IsNeighbour">
 /// True if the sender treats the target as a ring neighbour and sends again within one heartbeat interval. Otherwise the longer
@@ -219,6 +223,11 @@ internal readonly record struct ChallengeBits(ulong Low, ulong High)
 /// <summary>
 /// The body of all three handshake messages. The format is FROZEN: every product version must read and write exactly this layout.
 /// </summary>
+/// <remarks>
+/// Kind u8, destination (its incarnation is 0 in a hello), lowest and highest wire version u8, cipher u8 (0 AES-256-GCM, 1
+/// ChaCha20-Poly1305), incarnation id (16 bytes, low half first), configuration digest u64, challenge (16 bytes), echo (16 bytes, 0 in a
+/// hello), product version (32 bytes). If the highest wire version is 2 or more, the last 8 of those 32 bytes are the ring digest.
+/// </remarks>
 internal readonly record struct HandshakeBody(
     HandshakeKind Kind,
     DatagramDestination Target,

@@ -4,8 +4,8 @@ namespace Membership.Links;
 
 /// <summary>Manages all links from this node to its peers: encryption, replay protection, routing and failure detection.</summary>
 /// <remarks>
-/// Single-threaded and deterministic. The host supplies the incarnation id and the seed of <c>random</c>. Wire formats are in
-/// docs/internals/protocol/wire.md.
+/// Single-threaded and deterministic. The host supplies the incarnation id and the seed of <c>random</c>. The rules are in
+/// docs/internals/protocol/wire.md, and the formats in WireHeader.cs and Bodies.cs.
 /// </remarks>
 public sealed partial class LinkLayer : IDisposable
 {

@@ -29,7 +29,8 @@ internal static class VoterSetCodec
         writer.WriteUInt64((ulong)record.EarlierLeaseDurations.Lease.Ticks);
         writer.WriteUInt64((ulong)record.EarlierLeaseDurations.LinkDown.Ticks);
 
-        // An empty record, or an unconverted one of version 0, has none of the fields below.
+        // An empty record, or an unconverted one of version 0, has none of the fields below. A release that predates protocol versions
+        // rejects a message or a file that has them as malformed.
         if (record.HighestProtocolVersion < EarlierEncodings.Versioned) return;
         foreach (var voting in record.Pending.Prepend(record.Voting))
         {

@@ -46,6 +46,7 @@ public abstract partial record Operation
     public sealed record Leaving : Operation;
 
     /// <summary>The sender is going to stop for good. It keeps its resources until it has counted the votes and is leaving.</summary>
+    /// <remarks>The members count their quorum without the sender before it releases anything.</remarks>
     public sealed record VoteLeaving : Operation;
 
     /// <summary>Whether the quorum ends when the sender and the other leaving members have left. All resources then stop first.</summary>
@@ -120,6 +121,7 @@ public abstract partial record Operation
     }
 
     /// <summary>How long the sender's keeper will still wait for a start or a stop. Only the deadlines in the status use it.</summary>
+    /// <remarks>It changes no table, so the sender repeats it in each view.</remarks>
     public sealed record TimeLeft(string Name, ulong StartNumber, bool IsStop, uint Milliseconds) : Operation;
 
     /// <summary>The sender's keeper accepts no more starts, but still stops the resources that it holds.</summary>

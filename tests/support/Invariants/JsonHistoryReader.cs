@@ -9,7 +9,8 @@ namespace Membership.Invariants;
 /// <remarks>
 /// All daemons must run on one host, so that they share a monotonic clock. A send is reported only after it was ordered, so all sends are
 /// recorded first. I1 then checks only that a message was sent, not that it was sent before delivery. A stream with a <c>cut</c> line is
-/// rejected because it is incomplete.
+/// rejected because it is incomplete. Add each tail with its node and each send with its sender, then call <see cref="BuildChecker"/>, and
+/// <c>RunFinalChecks</c> on its result.
 /// </remarks>
 public sealed class JsonHistoryReader
 {

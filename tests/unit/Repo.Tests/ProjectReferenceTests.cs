@@ -4,7 +4,7 @@ using Xunit;
 
 namespace Membership.Repo.Tests;
 
-/// <summary>Checks the project files against the projects and dependencies that docs/internals/architecture.md allows.</summary>
+/// <summary>Checks the project files against the references that each project may have, directly or through another project.</summary>
 public class ProjectReferenceTests
 {
     /// <summary>The projects that each project may reference. The permission is transitive.</summary>
