@@ -5,7 +5,7 @@ namespace Membership.AspNetCore.Messaging;
 /// <summary>Receives the events of an <see cref="InstanceGroup"/> in order, one at a time, on the thread pool.</summary>
 internal interface IInstanceGroupHandler
 {
-    /// <summary>Handles a message of any instance. The send of an own message completes when this method returns.</summary>
+    /// <summary>Handles a message of any instance. The send of an own message completes after this method has returned.</summary>
     void OnMessage(Member sender, bool isOwn, InstanceMessageReader message);
 
     void OnMembersChanged(GroupUpdate.MembersChanged changed);

@@ -25,6 +25,7 @@ internal sealed class InstanceGroup : IAsyncDisposable
     private readonly CancellationTokenSource _stopping = new();
     private readonly TaskCompletionSource _firstJoin = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _firstOutcome = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly List<PendingDelivery> _processed = [];   // Belongs to the inbox's worker.
     private Task _loops = Task.CompletedTask;
     private volatile ProcessGroup? _group;
     private volatile Outage? _outage;
@@ -40,7 +41,7 @@ internal sealed class InstanceGroup : IAsyncDisposable
         (_client, Name, _handler, _sendTimeout) = (client, name, handler, sendTimeout);
         _telemetry = new InstanceGroupTelemetry(name, logger);
         _stream = client.CreateGroupStream(client.Options.Label, DefaultLease);
-        _inbox = new InstanceInbox(inboxBytesMax, Process, CompleteIfOwn, OnOverflow);
+        _inbox = new InstanceInbox(inboxBytesMax, Process, CompleteProcessed, CompleteDiscarded, OnOverflow);
         _deliveries = new PendingDeliveries(Time, sendTimeout, Abandon);
     }
 
@@ -200,14 +201,22 @@ internal sealed class InstanceGroup : IAsyncDisposable
         }
         if (item.Message is null) return;
         _telemetry.RecordReceived();
-        CompleteIfOwn(item);
+        if (TakeDelivery(item) is { } delivery) _processed.Add(delivery);
     }
 
-    private void CompleteIfOwn(InboxItem item)
+    // Senders that resume together send their next messages in one batch.
+    private void CompleteProcessed()
     {
-        if (item.Sender == _self && item.Message is { Length: >= InstanceMessageReader.HeaderBytes })
-            _deliveries.Remove(new InstanceMessageReader(item.Message).Number)?.TrySetResult();
+        foreach (var delivery in _processed) delivery.TrySetResult();
+        _processed.Clear();
     }
+
+    private void CompleteDiscarded(InboxItem item) => TakeDelivery(item)?.TrySetResult();
+
+    private PendingDelivery? TakeDelivery(InboxItem item) =>
+        item.Sender == _self && item.Message is { Length: >= InstanceMessageReader.HeaderBytes }
+            ? _deliveries.Remove(new InstanceMessageReader(item.Message).Number)
+            : null;
 
     private void OnMembersChanged(GroupUpdate.MembersChanged changed)
     {

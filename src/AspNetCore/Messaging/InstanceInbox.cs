@@ -11,10 +11,11 @@ internal readonly record struct InboxItem(Member Sender, byte[]? Message, Action
 /// </summary>
 /// <param name="bytesMax">The limit for waiting messages. Beyond it, all of them are discarded. A larger message may wait alone.</param>
 /// <param name="process">Processes one item. Must not throw.</param>
+/// <param name="onProcessed">Is called after each run of items.</param>
 /// <param name="onDiscarded">Is called for each discarded message, under the inbox's lock.</param>
 /// <param name="onOverflow">Is queued as a change after the discarded messages.</param>
-internal sealed class InstanceInbox(long bytesMax, Action<InboxItem> process, Action<InboxItem> onDiscarded, Action onOverflow)
-    : IThreadPoolWorkItem
+internal sealed class InstanceInbox(
+    long bytesMax, Action<InboxItem> process, Action onProcessed, Action<InboxItem> onDiscarded, Action onOverflow) : IThreadPoolWorkItem
 {
     /// <summary>The memory that a waiting message occupies in addition to its bytes.</summary>
     public const int ItemOverheadBytes = 64;
@@ -47,6 +48,7 @@ internal sealed class InstanceInbox(long bytesMax, Action<InboxItem> process, Ac
         {
             foreach (var item in _taken) process(item);
             _taken.Clear();
+            onProcessed();
         }
     }
 
