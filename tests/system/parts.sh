@@ -12,7 +12,7 @@ system_parts=(owners python-faults client-faults cluster quorum configuration fe
     corosync browser agents containers databases postgresql-manual postgresql-pool balancer balancer-layouts balancer-firewalls
     install upgrade package native network-recipes guests guest-storage guest-nfs guest-drbd guest-drbd-witness
     guest-drbd-procedures guest-drbd-settings guest-gfs2 guest-ocfs2 guest-serial-ipvs rpm distributed-lock host-names scale stand-in
-    debian-13 guest-gfs2-pacemaker year lab shared-state state ties host-addresses patch-day ansible alerts generative
+    debian-13 guest-gfs2-pacemaker year lab aspnet shared-state state ties host-addresses patch-day ansible alerts generative
     generative-mutant release)
 
 # A part selects the tests whose full name contains one of these strings.
@@ -45,6 +45,7 @@ declare -A system_filters=(
     [postgresql-manual]='EndToEnd.Databases.PostgresManualTests'
     [postgresql-pool]='EndToEnd.Databases.ConnectionPoolTests'
     [distributed-lock]='DistributedLock.Tests.'
+    [aspnet]='EndToEnd.AspNet.ShopTests Packages.Tests.AspNetRecipeTests'
     [upgrade]='EndToEnd.RollingUpgradeTests'
     [package]='Packages.Tests.Debian.DebianPackageTests'
     [year]='Packages.Tests.Debian.TutorialTests Packages.Tests.Debian.YearTests'
@@ -282,6 +283,34 @@ system_distributed-lock() {
         run_system_tests 'FullyQualifiedName!~RedisBehaviourTests' "$project"
     fi
 }
+
+# The behaviour suites of Membership.AspNetCore with Debian's Redis as the control, the recipe's program from the packages and with
+# Native AOT, and the sample shop in Chromium through a power loss.
+system_aspnet() {
+    local code=0 logs=(.build/aspnet-control.log)
+    with_redis run_projects 'Depth!=system' tests/integration/AspNetCore.Tests/*.csproj | tee "${logs[-1]}" || code=1
+    tests/system/Lab/image.sh >/dev/null || echo "could not build the image of the lab"
+    logs+=(.build/aspnet-recipe.log)
+    run_system_part aspnet '^tests/(system/EndToEnd|integration/Packages.Tests)/' | tee "${logs[-1]}" || code=1
+    add_up "${logs[@]}"
+    return "$code"
+}
+
+# with_redis COMMAND...: runs a command or function while MEMBERSHIP_TEST_REDIS names Debian's Redis on a free loopback port.
+with_redis() (
+    local unpacked=$PWD/.build/debian/databases/usr folder port libraries server
+    tests/system/unpack-packages.sh databases && folder=$(mktemp -d) || exit 1
+    port=$(python3 -c 'import socket; print(socket.create_server(("127.0.0.1", 0)).getsockname()[1])') || exit 1
+    libraries=("$unpacked"/lib/*-linux-*)
+    LD_LIBRARY_PATH=${libraries[0]} "$unpacked/bin/redis-server" --bind 127.0.0.1 --port "$port" --save '' --dir "$folder" >"$folder/log" &
+    server=$!
+    trap 'kill "$server"; wait "$server"; rm -rf "$folder"' EXIT
+    until grep -qs 'Ready to accept' "$folder/log"; do
+        kill -0 "$server" || { cat "$folder/log"; exit 1; }
+        sleep 0.1
+    done
+    MEMBERSHIP_TEST_REDIS=127.0.0.1:$port "$@"
+)
 
 # Load balancing in network namespaces, through drains, failed servers, a frozen director, and a power loss under 1,000 connections.
 system_balancer() { tests/system/Balancer/run.sh; }

@@ -12,7 +12,7 @@ public sealed class NuGetPackageFixture : IDisposable
 
     private readonly string _packages;
 
-    /// <summary>Packs the three packages, and a second client package with an older version number.</summary>
+    /// <summary>Packs the packages, and a second client package with an older version number.</summary>
     public NuGetPackageFixture()
     {
         Path = Directory.CreateTempSubdirectory("membership-packages-").FullName;
@@ -22,6 +22,7 @@ public sealed class NuGetPackageFixture : IDisposable
         Pack("Client");
         Pack("Testing");
         Pack("DistributedLock");
+        Pack("AspNetCore");
         Version = System.IO.Path.GetFileNameWithoutExtension(
             Directory.GetFiles(_packages, "Membership.Testing.*").Single())["Membership.Testing.".Length..];
     }
