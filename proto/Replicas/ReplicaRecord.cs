@@ -75,7 +75,7 @@ internal sealed record ReplicaRecord(ReplicaEpoch Epoch, int Format, ReplicaEntr
 
     public static readonly ReplicaRecord None = new(default, 0, []);
 
-    /// <summary>The replicas that were dropped when fewer than two remained. They confirm nothing, but R7 waits for them.</summary>
+    /// <summary>Dropped replicas whose copy may be needed. They confirm nothing, but a new generation waits for them (R7).</summary>
     public ReplicaEntry[] Reserves { get; init; } = [];
 
     public Laggard[] Laggards { get; init; } = [];
@@ -146,7 +146,7 @@ internal sealed record ReplicaRecord(ReplicaEpoch Epoch, int Format, ReplicaEntr
 
     /// <summary>Returns the absent replicas that the state waits for, as an observer of the group sees it.</summary>
     public List<ReplicaEntry> FindAwaited(Func<ReplicaEntry, bool> isConnected) =>
-        [.. (Holders.Any(isConnected) ? Replicas : Holders).Where(replica => !isConnected(replica))];
+        [.. (Replicas.Any(isConnected) ? Replicas : Holders).Where(replica => !isConnected(replica))];
 
     /// <summary>Whether a replica is kept off the list for its slowness.</summary>
     public bool IsTooSlow(ReplicaId id) => !Lists(id) && Laggards.Any(laggard => laggard.Id == id && laggard.DelayRounds > 0);

@@ -21,8 +21,8 @@ internal sealed partial class ReplicaCore
     public ReplicaRecord Known { get; private set; } = ReplicaRecord.None;
 
     /// <summary>The replicas on record that are absent or late, that may still be alive, and without which nothing proceeds.</summary>
-    public IEnumerable<ReplicaEntry> Awaited => (IsOrphaned && !Known.Reserves.Any(OffersCopy) ? Known.Holders : Known.Replicas)
-        .Where(replica => !IsPresent(replica) && !IsGone(replica.Id));
+    public IEnumerable<ReplicaEntry> Awaited =>
+        (IsOrphaned ? Known.Holders : Known.Replicas).Where(replica => !IsPresent(replica) && !IsGone(replica.Id));
 
     private (long Generation, long Epoch, long Count) Age =>
         HasCopy ? (_log.Epoch.Generation.Number, _log.Epoch.Number, _log.Count) : default;
@@ -190,7 +190,7 @@ internal sealed partial class ReplicaCore
         bool sawEstablished = _log.Epoch == Known.Epoch && _log.ConfirmedByAll is not null;
         var record = new ReplicaRecord(Known.Epoch with { Number = Known.Epoch.Number + 1 }, format, list)
         {
-            Reserves = list.Length < 2 ? SelectReserves(Known.Holders) : [],
+            Reserves = SelectReserves(Known.Holders.Where(replica => list.Length < 2 || _roster.IsConnected(replica.Id)), list),
             Laggards = list.Length < 2 ? [] : _lag.Update(Known, dropped.Where(replica => !_log.Diverged.Contains(replica.Id)), _roster),
             IsExtended = Known.IsExtended || WantsExtension,
             AwaitsLeases = IsCache && (dropped.Count > 0 || !sawEstablished),
@@ -212,7 +212,7 @@ internal sealed partial class ReplicaCore
         int format = Math.Clamp(StartsEmpty ? 0 : _log.Record.Format, UsedFormatMax, Self.Format);
         var record = new ReplicaRecord(epoch, format, [Self])
         {
-            Reserves = SelectReserves(Known.Reserves),
+            Reserves = SelectReserves(Known.Reserves, [Self]),
             IsExtended = !StartsEmpty && _log.Record.IsExtended,
             AwaitsLeases = IsCache,
         };
@@ -226,16 +226,15 @@ internal sealed partial class ReplicaCore
         effects.SwapRecord(record, version);
     }
 
-    private ReplicaEntry[] SelectReserves(IEnumerable<ReplicaEntry> holders) =>
-        IsCache ? [] : [.. holders.Where(replica => replica.Id != Self.Id && !IsGone(replica.Id))];
+    private ReplicaEntry[] SelectReserves(IEnumerable<ReplicaEntry> holders, ReplicaEntry[] list) =>
+    [
+        .. holders.Where(replica => !IsCache && !IsGone(replica.Id) && list.All(listed => listed.Id != replica.Id))
+            .Take(ReplicaLimits.ReplicasMax - list.Length),
+    ];
 
     // A paused replica counts, because it will return. An absent reserve does not, because its host may be lost for good.
     private ReplicaEntry? FindLegacyReplica() =>
         Known.Replicas.Concat(_roster.Connected).FirstOrDefault(static replica => replica.Id.IsLegacy);
-
-    private bool OffersCopy(ReplicaEntry reserve) => reserve.Id == Self.Id
-        ? HasCopy
-        : _roster.Responsive.Any(peer => peer.Sender.Id == reserve.Id && peer.Age != default);
 
     private bool HasCaughtUp(ReplicaEntry newcomer) => _log.GetConfirmed(newcomer.Id) >= _log.Promised;
 

@@ -126,7 +126,7 @@ internal static class StateCommands
         foreach (var replica in state.Replicas)
             table.AddRow(
                 Escape(replica.Host), new StyledSpan($"{replica.Pid}"),
-                new StyledSpan(replica.Listed ? "yes" : replica.Reserve ? "reserve" : replica.TooSlow ? "too slow" : "no"),
+                new StyledSpan(replica.Listed ? "yes" : replica.TooSlow ? "too slow" : replica.Reserve ? "reserve" : "no"),
                 new StyledSpan(replica.Connected ? "yes" : "no"));
         var screen = table.ToScreen(terminal);
         screen.AddLine(Escape($"{state.Name}: {state.Status}, generation {state.Generation}, format {state.Format}"));

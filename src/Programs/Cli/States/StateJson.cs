@@ -31,7 +31,8 @@ internal sealed record ReplicatedStateJson(
         List<StateReplicaJson> replicas =
         [
             .. record.Holders.Select(each => new StateReplicaJson(
-                each.Process.Host, each.Process.Id, record.Lists(each.Id), IsConnected(each), !record.Lists(each.Id), false)),
+                each.Process.Host, each.Process.Id, record.Lists(each.Id), IsConnected(each), !record.Lists(each.Id),
+                record.IsTooSlow(each.Id))),
             .. unlisted.Select(member => new StateReplicaJson(member.Host, member.ProcessId, false, true, false, IsTooSlow(member))),
         ];
         var phase = present == 0 && awaited.Count > 0 ? ReplicaPhase.AwaitingReplicas
@@ -62,7 +63,7 @@ internal sealed record ReplicatedStateJson(
 /// <summary>A process that holds a state or waits for it.</summary>
 /// <param name="Listed">Whether it is one of the replicas that hold every acknowledged write.</param>
 /// <param name="Connected">Whether it has a session with a daemon of this partition. A frozen process loses it after its lease.</param>
-/// <param name="Reserve">Whether it was dropped when fewer than two remained, so that a new generation waits for its copy.</param>
+/// <param name="Reserve">Whether it was dropped, and a new generation would wait for its copy.</param>
 /// <param name="TooSlow">Whether it is kept off the list, because it held up the writes of the others.</param>
 internal sealed record StateReplicaJson(string Host, long Pid, bool Listed, bool Connected, bool Reserve, bool TooSlow);
 

@@ -18,11 +18,24 @@ public sealed class ReplicaLifeCycleTests
         world.Replace(2);
         world.Run(100);
         Assert.Equal(ReplicaPhase.AwaitingReplicas, world.Replicas[2].Core.Phase);
-        Assert.Equal([world.Replicas[1].Id], world.Replicas[2].Core.Awaited.Select(static replica => replica.Id));
+        Assert.Contains(world.Replicas[2].Core.Awaited, replica => replica.Id == world.Replicas[1].Id);
         world.Settle();
 
         Assert.Equal(held, world.Replicas[2].Applied.Take(held.Count));
         Assert.Empty(world.Record.Reserves);
+    }
+
+    [Theory]
+    [InlineData(true, 1)]
+    [InlineData(false, 0)]
+    public void One_of_three_is_kept_as_a_reserve_only_if_it_is_still_connected(bool isConnected, int reserves)
+    {
+        var world = new ReplicaWorld(3).Settle();
+        if (!isConnected) world.Group.Form([1, 2]);
+
+        world.DropByFreezing(0);
+
+        Assert.Equal((2, reserves), (world.Record.Replicas.Length, world.Record.Reserves.Length));
     }
 
     [Fact]

@@ -33,7 +33,7 @@ public sealed class ReplicatedStateProblemsTests
     [Theory]
     [InlineData(new long[] { 1, 2 }, new long[] { }, new long[] { 1 })]
     [InlineData(new long[] { 1 }, new long[] { 2 }, new long[] { 1 })]
-    [InlineData(new long[] { }, new long[] { 1, 2 }, new long[] { 2 })]
+    [InlineData(new long[] { }, new long[] { 2 }, new long[] { 2 })]
     [InlineData(new long[] { }, new long[] { }, new long[] { Newcomer })]
     public void State_that_continues_by_itself_is_no_problem(long[] listed, long[] reserves, long[] connected) =>
         Assert.Empty(Detect("@state/carts", listed, reserves, connected));
