@@ -51,8 +51,10 @@ internal sealed class StateDriver<TState, TResult>(
             else if (Core.Writes.TryAdd(write)) Core.SendProgress();
             else Refuse(MembershipReason.LimitReached, $"{ReplicaLimits.QueuedBytesMax >> 20} MiB are queued. Await earlier writes first.");
         }
-        if (isExtended && !Core.Writes.AllowsExtended && !Gate.IsHeldByCurrentThread) Resume(inline: false);
-        else SendQueued();
+        SendQueued();
+
+        // The core acts on the first extended write in a step of its own, and the caller may hold the lock.
+        if (isExtended && !Core.Writes.AllowsExtended) ThreadPool.UnsafeQueueUserWorkItem(_ => Resume(inline: false), null);
         return write.Task;
 
         void Refuse(MembershipReason reason, string cause) => write.Fail(ReplicatedWriteException.NotApplied(reason, cause));

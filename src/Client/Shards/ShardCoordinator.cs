@@ -10,7 +10,7 @@ internal sealed partial class ShardCoordinator(ShardLayout layout, Type worker, 
     private readonly Lock _gate = new();
     private readonly Dictionary<int, ShardRun> _runs = [];   // The latest run of each shard.
     private bool _isCoordinating;
-    private bool _hasCountConflict;
+    private int _hasCountConflict;
 
     public ShardLayout Layout => layout;
 
@@ -35,7 +35,7 @@ internal sealed partial class ShardCoordinator(ShardLayout layout, Type worker, 
     }
 
     /// <summary>Returns whether the last run has ended because an older instance has another count.</summary>
-    public bool TakeCountConflict() => Interlocked.Exchange(ref _hasCountConflict, false);
+    public bool TakeCountConflict() => Interlocked.Exchange(ref _hasCountConflict, 0) == 1;
 
     public Task WaitForWorkersAsync() => Task.WhenAll(_runs.Values.Select(static run => run.Completion));
 
@@ -53,7 +53,7 @@ internal sealed partial class ShardCoordinator(ShardLayout layout, Type worker, 
                 if (layout.Assign(list, InstanceLock) is { } share) RunOnly(share, availability);
                 if (!layout.HasCountConflict(list, InstanceLock)) continue;
                 LogCountConflict(logger, layout.Name, layout.Count, layout.Prefix);
-                _hasCountConflict = true;
+                _hasCountConflict = 1;
                 return;
             }
         }
