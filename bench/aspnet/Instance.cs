@@ -4,6 +4,7 @@ using Microsoft.AspNetCore.SignalR;
 using Microsoft.Extensions.Caching.Distributed;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Logging;
 using StackExchange.Redis;
 
 namespace Membership.Bench.AspNet;
@@ -28,7 +29,10 @@ internal sealed class Instance(IServiceProvider services, CountingClient client)
 
     public static async Task RunAsync(string system, string address, string application)
     {
-        var services = new ServiceCollection().AddLogging();
+        // A warning explains a run that ends because messages are missing.
+        var services = new ServiceCollection().AddLogging(static logging => logging
+            .SetMinimumLevel(LogLevel.Warning).AddFilter("Microsoft.Extensions.Diagnostics.HealthChecks", LogLevel.None)
+            .AddConsole(static console => console.LogToStandardErrorThreshold = LogLevel.Warning));
         services.AddHealthChecks();
         if (system == "redis")
         {
