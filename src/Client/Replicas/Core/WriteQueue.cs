@@ -44,7 +44,11 @@ internal sealed class WriteQueue(ReplicaId self)
     }
 
     /// <summary>Returns the next batch to send. Call it once the epoch's initial tail is committed: the rest is missing (R6).</summary>
-    public WriteBatch? TakeNext() => _sentInEpoch < _batches.Count || TryAddBatch() ? _batches[_sentInEpoch++].Batch : null;
+    public WriteBatch? TakeNext()
+    {
+        while (_sentInEpoch < _batches.Count && _batches[_sentInEpoch].Writes.Exists(static write => write.IsAbandoned)) OmitAbandoned();
+        return _sentInEpoch < _batches.Count || TryAddBatch() ? _batches[_sentInEpoch++].Batch : null;
+    }
 
     public void OnNewEpoch(bool allowsExtended) => (_sentInEpoch, AllowsExtended) = (0, allowsExtended);
 
@@ -82,6 +86,18 @@ internal sealed class WriteQueue(ReplicaId self)
         }
         while (_unsent.TryPeek(out var oldest) && (oldest.IsAbandoned || isOverdue(oldest)))
             Dequeue().Fail(ReplicatedWriteException.NotApplied(MembershipReason.TimedOut, cause));
+    }
+
+    /// <summary>Rewrites the next batch to resend. A caller that has given up may have written since, which a resend would undo.</summary>
+    private void OmitAbandoned()
+    {
+        var (batch, writes) = _batches[_sentInEpoch];
+        writes.RemoveAll(static write => write.IsAbandoned);
+        _encoder.Clear();
+        foreach (var write in writes) _encoder.Bytes(write.Command);
+        _batchBytes -= batch.Commands.Length - _encoder.Written.Length + (writes.Count == 0 ? BatchHeaderBytesMax : 0);
+        if (writes.Count == 0) _batches.RemoveAt(_sentInEpoch);
+        else _batches[_sentInEpoch] = (batch with { Commands = PayloadBuffers.Copy(_encoder.Written.Span) }, writes);
     }
 
     private bool TryAddBatch()

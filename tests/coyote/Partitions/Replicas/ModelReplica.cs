@@ -21,6 +21,7 @@ internal sealed class ModelReplica : IReplicaEffects
     private (IncomingTransfer Transfer, List<long> State)? _load;
     private (ReplicaEpoch Epoch, long End)? _leaseWait;
     private long _lastWrite;
+    private long _abandonedThrough;
     private bool _hasChanged;
 
     /// <param name="now">The time in milliseconds, which only a cache needs.</param>
@@ -86,6 +87,9 @@ internal sealed class ModelReplica : IReplicaEffects
         Outstanding++;
         Feed(core => core.Writes.TryAdd(new ModelWrite(this, ++_lastWrite, isExtended)));
     }
+
+    /// <summary>The callers of all outstanding writes stop waiting.</summary>
+    public void Abandon() => (_abandonedThrough, Outstanding) = (_lastWrite, 0);
 
     public void Stop()
     {
@@ -158,7 +162,7 @@ internal sealed class ModelReplica : IReplicaEffects
         (IsFlaky, _hasChanged) = (false, true);
         if (own is null) return !throws;
         if (!command.SequenceEqual(own.Command)) throw new InvalidOperationException($"write {write} acknowledges another");
-        (Outstanding, Acknowledged) = (Outstanding - 1, Acknowledged + 1);
+        if (!own.IsAbandoned) (Outstanding, Acknowledged) = (Outstanding - 1, Acknowledged + 1);
         return !throws;
     }
 
@@ -200,10 +204,11 @@ internal sealed class ModelReplica : IReplicaEffects
 
         public bool IsExtended => isExtended;
 
-        public bool IsAbandoned => false;
+        public bool IsAbandoned => write <= replica._abandonedThrough;
 
         public void Fail(ReplicatedWriteException failure)
         {
+            if (IsAbandoned) return;
             replica.Outstanding--;
             if (failure.IsIndeterminate) return;
             replica.Refused++;

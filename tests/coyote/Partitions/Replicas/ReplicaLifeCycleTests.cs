@@ -164,6 +164,25 @@ public sealed class ReplicaLifeCycleTests
     }
 
     [Fact]
+    public void Write_whose_caller_has_given_up_is_not_resent_after_later_writes()
+    {
+        var world = new ReplicaWorld(3).Settle();
+        world.Replicas[0].Write();
+        world.Group.Form([0]);
+        world.Group.Form([1, 2]);
+        world.DropByFreezing(0);
+        world.Replicas[0].Abandon();
+        var applied = world.Replicas[2].Applied.Count;
+
+        world.Frozen.Clear();
+        world.Run(1);
+        world.Group.Form(world.Nodes);
+        world.Run(40);
+
+        Assert.Equal((ReplicaPhase.Active, applied), (world.Replicas[0].Core.Phase, world.Replicas[2].Applied.Count));
+    }
+
+    [Fact]
     public void Missed_batches_arrive_with_their_age()
     {
         var world = new ReplicaWorld(3).Settle();

@@ -90,6 +90,7 @@ public sealed class ReplicaSearchTests
             (Rarely(), node => Interrupt(node, world.Group.RestartDaemon)),
             (random.Next(3), node => world.Replace(node)),
             (Rarely(), Retire),
+            (random.Next(3), node => world.Replicas[node].Abandon()),
             (4 * Rarely(), LoseMessage),
             (2 * Rarely(), node => world.Frozen.Add(node)),
             (8, node => world.Frozen.Remove(node)),
