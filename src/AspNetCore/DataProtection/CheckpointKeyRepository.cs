@@ -20,19 +20,32 @@ internal sealed class CheckpointKeyRepository(MembershipClient client, string na
 
     /// <summary>The difference between clocks that Data Protection tolerates.</summary>
     private static readonly TimeSpan ClockSkewMax = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(250);
     private static readonly Counter<long> Operations = ClientTelemetry.Meter.CreateCounter<long>(
         "membership.key_ring.operations", "{operation}", "Loads and stores of Data Protection keys, by whether they failed.");
 
     private readonly KeyRingCheckpoints _checkpoints = new(client.Checkpoints, name);
     private volatile int _lastSeen = int.MaxValue;
+    private volatile Outage? _outage;
 
     public static CheckpointKeyRepository Create(IServiceProvider provider, string name) =>
         new(provider.GetRequiredService<MembershipClient>(), name);
 
     public IReadOnlyCollection<XElement> GetAllElements()
     {
+        // Data Protection holds a lock during this call, behind which every request would occupy a thread of the pool.
+        if (_outage is { End.IsCompleted: false } outage)
+            throw new MembershipException(outage.Cause.Reason, outage.Cause.Message, outage.Cause);
         var reading = _checkpoints.ReadAsync();
-        Wait("load", reading);
+        try
+        {
+            Wait("load", reading);
+        }
+        catch (MembershipException failure) when (IsOutage(failure))
+        {
+            _outage = new Outage(failure, WaitUntilReadableAsync());
+            throw;
+        }
         var elements = reading.GetAwaiter().GetResult();
         _lastSeen = elements.LastOrDefault()?.Number ?? 0;
         return Array.ConvertAll(elements, Parse);
@@ -49,6 +62,9 @@ internal sealed class CheckpointKeyRepository(MembershipClient client, string na
             + "role read. Finish the upgrade; see mbr status.");
     }
 
+    private static bool IsOutage(Exception? failure) =>
+        failure is MembershipException { IsTransient: true } or CheckpointException { Error: CheckpointError.Unavailable };
+
     private static XElement Parse(KeyRingElement element) => XElement.Parse(Encoding.UTF8.GetString(element.Content));
 
     private static bool AreEquivalentKeys(XElement left, XElement right)
@@ -57,6 +73,19 @@ internal sealed class CheckpointKeyRepository(MembershipClient client, string na
 
         bool IsClose(string date) =>
             ((DateTimeOffset?)left.Element(date) - (DateTimeOffset?)right.Element(date))?.Duration() < ClockSkewMax;
+    }
+
+    /// <summary>Ends after any other outcome than an outage, which the next load then meets itself.</summary>
+    private async Task WaitUntilReadableAsync()
+    {
+        Task reading;
+        do
+        {
+            await Task.Delay(RetryInterval, client.Options.TimeProvider).ConfigureAwait(false);
+            reading = _checkpoints.ReadAsync();
+            await reading.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+        while (IsOutage(reading.Exception?.InnerException));
     }
 
     private async Task StoreAsync(XElement element)
@@ -86,4 +115,6 @@ internal sealed class CheckpointKeyRepository(MembershipClient client, string na
             Operations.Add(1, new("ring", name), new("operation", operation), new("failed", !work.IsCompletedSuccessfully));
         }
     }
+
+    private sealed record Outage(MembershipException Cause, Task End);
 }

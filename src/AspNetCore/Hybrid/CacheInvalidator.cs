@@ -1,3 +1,4 @@
+using System.Buffers.Binary;
 using System.Diagnostics.Metrics;
 using Membership.AspNetCore.Messaging;
 using Membership.Client;
@@ -7,7 +8,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Membership.AspNetCore.Hybrid;
 
-/// <summary>The kinds of messages between caches. An invalidation has one field, the list of its keys or tags.</summary>
+/// <summary>The kinds of messages between caches. An invalidation has its keys or tags, and its sender's wall clock.</summary>
 internal enum InvalidationKind : byte
 {
     Probe = 1,
@@ -22,19 +23,24 @@ internal sealed partial class CacheInvalidator : IInstanceGroupHandler, IAsyncDi
 
     private static readonly TimeSpan SendTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan RepairInterval = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan ClockLeadMax = TimeSpan.FromHours(1);
     private static readonly Counter<long> Invalidations = ClientTelemetry.Meter.CreateCounter<long>(
         "membership.hybrid_cache.invalidations", "{invalidation}", "Invalidations by other instances or by gaps, by group and kind.");
 
     private readonly HybridCache _inner;
     private readonly IMemoryCache _memory;
     private readonly FillTracker _fills;
+    private readonly TimeProvider _wallClock;
     private readonly ILogger _logger;
     private readonly SingleWorkerGate _repairGate = new(startsBusy: false);
     private volatile bool _isDisposed;
 
-    public CacheInvalidator(MembershipClient client, string name, HybridCache inner, IMemoryCache memory, FillTracker fills, ILogger logger)
+    /// <param name="wallClock">The clock by which Microsoft's cache dates entries and the removal of tags.</param>
+    public CacheInvalidator(
+        MembershipClient client, string name, HybridCache inner, IMemoryCache memory, FillTracker fills, TimeProvider wallClock,
+        ILogger logger)
     {
-        (_inner, _memory, _fills, _logger) = (inner, memory, fills, logger);
+        (_inner, _memory, _fills, _wallClock, _logger) = (inner, memory, fills, wallClock, logger);
         Group = new InstanceGroup(client, InstanceGroupNames.ForHybridCache(name), this, logger, InboxBytesMax, SendTimeout);
         Group.Start();
     }
@@ -72,7 +78,10 @@ internal sealed partial class CacheInvalidator : IInstanceGroupHandler, IAsyncDi
                 foreach (string key in message.ReadStrings()) DropKey(key);
                 break;
             case InvalidationKind.Tags:
-                foreach (string tag in message.ReadStrings()) _ = DropTagAsync(tag);
+                string[] tags = message.ReadStrings();
+                foreach (string tag in tags) _ = DropTagAsync(tag);
+                long senderTicks = BinaryPrimitives.ReadInt64LittleEndian(message.ReadBytes().Span);
+                _ = DropTagsAgainAsync(tags, TimeSpan.FromTicks(senderTicks - _wallClock.GetUtcNow().UtcTicks));
                 break;
             default:   // An invalidation that a later version has added.
                 _ = DropTagAsync(FillTracker.Wildcard);
@@ -122,6 +131,14 @@ internal sealed partial class CacheInvalidator : IInstanceGroupHandler, IAsyncDi
         }
     }
 
+    /// <summary>The entries of a sender whose clock is ahead look newer than the removal, until this clock has caught up.</summary>
+    private async Task DropTagsAgainAsync(string[] tags, TimeSpan lead)
+    {
+        if (lead <= TimeSpan.Zero || lead > ClockLeadMax) return;
+        await Task.Delay(lead + RepairInterval, Group.Time).ConfigureAwait(false);
+        if (!_isDisposed) await Task.WhenAll(tags.Select(DropTagAsync)).ConfigureAwait(false);
+    }
+
     private void Count(string kind) => Invalidations.Add(1, new("group", Group.Name), new("kind", kind));
 
     private async Task<bool> TrySendAsync(InvalidationKind kind, string[] names)
@@ -133,6 +150,10 @@ internal sealed partial class CacheInvalidator : IInstanceGroupHandler, IAsyncDi
             using (var message = InstanceMessageWriter.Begin((byte)kind))
             {
                 message.WriteStrings(names);
+                int start = message.BeginBytes();
+                BinaryPrimitives.WriteInt64LittleEndian(message.GetSpan(sizeof(long)), _wallClock.GetUtcNow().UtcTicks);
+                message.Advance(sizeof(long));
+                message.EndBytes(start);
                 delivery = Group.SendAsync(message);
             }
             await delivery.ConfigureAwait(false);

@@ -25,11 +25,11 @@ internal sealed class MembershipHybridCache : HybridCache, IAsyncDisposable
 
     public MembershipHybridCache(
         MembershipClient client, string name, HybridCache inner, IMemoryCache memory, Flags defaultFlags, bool hasSecondLevel,
-        ILogger logger)
+        TimeProvider wallClock, ILogger logger)
     {
         (_inner, _memory, _defaultFlags, _hasSecondLevel) = (inner, memory, defaultFlags, hasSecondLevel);
         _fills = new FillTracker(memory);
-        _invalidator = new CacheInvalidator(client, name, inner, memory, _fills, logger);
+        _invalidator = new CacheInvalidator(client, name, inner, memory, _fills, wallClock, logger);
         Lease = new LocalCacheLease(Group);
     }
 
@@ -66,6 +66,10 @@ internal sealed class MembershipHybridCache : HybridCache, IAsyncDisposable
         {
             _fills.InvalidateKey(key);
             _memory.Remove(key);   // The options may disable the local write.
+
+            // Microsoft's cache only logs a write that the second level refuses, and the other instances would load the old value again.
+            bool writesSecondLevel = _hasSecondLevel && ((options?.Flags ?? _defaultFlags) & Flags.DisableDistributedCacheWrite) == 0;
+            if (writesSecondLevel) await _inner.RemoveAsync(key, cancellationToken).ConfigureAwait(false);
             await _inner.SetAsync(key, value, options, tags, cancellationToken).ConfigureAwait(false);
             _fills.InvalidateKey(key);
         }
@@ -167,6 +171,7 @@ internal sealed class MembershipHybridCache : HybridCache, IAsyncDisposable
     private async Task<T> LoadAsync<T>(
         CacheFill fill, Func<ValueTask<T>> create, HybridCacheEntryOptions? options, Flags flags, string[] tags)
     {
+        bool isStoring = false;
         try
         {
             bool isCreator = false;
@@ -178,11 +183,27 @@ internal sealed class MembershipHybridCache : HybridCache, IAsyncDisposable
                     return create();
                 },
                 WithFlags(options, flags | Flags.DisableDistributedCacheWrite), tags).ConfigureAwait(false);
-            if (!isCreator || !_hasSecondLevel || (flags & Flags.DisableDistributedCacheWrite) != 0 || fill.IsStale) return value;
-
-            await _inner.SetAsync(fill.Key, value, WithFlags(options, flags | Flags.DisableLocalCacheWrite), tags).ConfigureAwait(false);
-            if (fill.IsStale) await _invalidator.RetractAsync(fill.Key).ConfigureAwait(false);
+            isStoring = isCreator && _hasSecondLevel && (flags & Flags.DisableDistributedCacheWrite) == 0 && !fill.IsStale;
+            if (isStoring) _ = StoreAsync(fill, value, WithFlags(options, flags | Flags.DisableLocalCacheWrite), tags);
             return value;
+        }
+        finally
+        {
+            if (!isStoring) _fills.EndLoad(fill);
+        }
+    }
+
+    /// <summary>The caller already has the value, so a slow second level delays no read. The fill lasts as long as the write.</summary>
+    private async Task StoreAsync<T>(CacheFill fill, T value, HybridCacheEntryOptions options, string[] tags)
+    {
+        try
+        {
+            await _inner.SetAsync(fill.Key, value, options, tags).ConfigureAwait(false);
+            if (fill.IsStale) await _invalidator.RetractAsync(fill.Key).ConfigureAwait(false);
+        }
+        catch (Exception failure)
+        {
+            BackgroundWork.ReportFailure(failure);
         }
         finally
         {

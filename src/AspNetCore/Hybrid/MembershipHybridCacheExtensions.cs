@@ -56,7 +56,7 @@ public static class MembershipHybridCacheExtensions
             provider.GetRequiredService<MembershipClient>(), name, provider.GetRequiredKeyedService<HybridCache>(InnerKey),
             provider.GetRequiredService<IMemoryCache>(), options.DefaultEntryOptions?.Flags ?? HybridCacheEntryFlags.None,
             hasSecondLevel: secondLevel is not null && secondLevel.GetType() != typeof(MemoryDistributedCache),
-            provider.GetRequiredService<ILogger<MembershipHybridCache>>());
+            provider.GetService<TimeProvider>() ?? TimeProvider.System, provider.GetRequiredService<ILogger<MembershipHybridCache>>());
     }
 
     /// <summary>Joins the group as the host starts, without delaying it, and reports the group's health.</summary>

@@ -54,6 +54,9 @@ internal sealed class InstanceGroup : IAsyncDisposable
     /// <summary>Whether this instance is a member of the group, in a partition with quorum.</summary>
     public bool IsAvailable => _isAvailable;
 
+    /// <summary>Whether a gap has begun and not ended. Unlike <see cref="IsAvailable"/>, this does not cover the first join.</summary>
+    public bool IsInGap => _outage is not null;
+
     /// <summary>The other instances, as of the event that the handler is processing.</summary>
     public IEnumerable<Member> Others => _members.Where(member => member != _self);
 

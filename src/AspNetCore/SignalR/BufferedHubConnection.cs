@@ -6,8 +6,10 @@ using Microsoft.AspNetCore.SignalR.Protocol;
 namespace Membership.AspNetCore.SignalR;
 
 /// <summary>A local connection with a bounded backlog, so that a broadcast never waits for a slow client.</summary>
-internal sealed class BufferedHubConnection(HubConnectionContext context, long backlogBytesMax, HubTelemetry telemetry)
+internal sealed class BufferedHubConnection(HubConnectionContext context, long backlogBytesMax, HubTelemetry telemetry, TimeProvider time)
 {
+    private static readonly TimeSpan CloseTimeout = TimeSpan.FromSeconds(5);
+
     private readonly Lock _gate = new();
     private Queue<Waiting>? _backlog;
     private long _backlogBytes;
@@ -80,9 +82,17 @@ internal sealed class BufferedHubConnection(HubConnectionContext context, long b
         {
             telemetry.ReportSlowConnection(Id, backlogBytesMax);
             Close("slow_connection");
+            _ = AbortIfStalledAsync();
         }
         written?.SetResult();
         return false;
+    }
+
+    /// <summary>The request to close waits behind the blocked write of a client that does not read at all.</summary>
+    private async Task AbortIfStalledAsync()
+    {
+        await Task.Delay(CloseTimeout, time, context.ConnectionAborted).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!context.ConnectionAborted.IsCancellationRequested) context.Abort();
     }
 
     private async Task DrainAsync(SerializedHubMessage message, TaskCompletionSource? written)

@@ -31,7 +31,7 @@ internal sealed class HubBackplane : IInstanceGroupHandler, IAsyncDisposable
     public async Task AddConnectionAsync(HubConnectionContext context)
     {
         await Group.Started.ConfigureAwait(false);
-        _connections.Add(new BufferedHubConnection(context, _options.ConnectionBacklogBytesMax, _telemetry));
+        _connections.Add(new BufferedHubConnection(context, _options.ConnectionBacklogBytesMax, _telemetry, Group.Time));
     }
 
     public void RemoveConnection(string id)
@@ -73,6 +73,12 @@ internal sealed class HubBackplane : IInstanceGroupHandler, IAsyncDisposable
         if (cancellationToken.IsCancellationRequested) return Task.FromCanceled(cancellationToken);
         // SignalR forbids a client to reconnect if the hub's OnConnectedAsync throws, so this must work without the daemon.
         if (!Group.IsJoined && _connections.ChangeGroup(change, connectionId, groupName)) return Task.CompletedTask;
+        // The connection may be in the other partition, and would stay in its groups unnoticed.
+        if (Group is { IsJoined: true, IsInGap: true } && _connections.Find(connectionId) is null)
+        {
+            return Task.FromException(new GroupSendException(
+                MembershipReason.NotPossibleNow, false, $"{Group.Name} has no quorum, so it cannot change another instance's groups."));
+        }
         using var message = InstanceMessageWriter.Begin((byte)change);
         message.WriteString(connectionId);
         message.WriteString(groupName);

@@ -78,7 +78,7 @@ public sealed class KeyRingTests : CacheInstances
 
         Cluster.Start(1);
         await Cluster.SettleAsync();
-        Assert.Equal(HealthStatus.Healthy, (await CheckAsync(host, "membership-key-ring")).Status);
+        while ((await CheckAsync(host, "membership-key-ring")).Status != HealthStatus.Healthy) await Task.Yield();
         Cluster.Crash(1);
 
         Assert.Equal(HealthStatus.Healthy, (await CheckAsync(host, "membership-key-ring")).Status);

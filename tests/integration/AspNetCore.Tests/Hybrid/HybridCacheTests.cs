@@ -79,16 +79,30 @@ public class HybridCacheTests
         await using var farm = await StartAsync(hasSecondLevel: true);
         var pause = new Pause();
         farm.BeforeWrite = (instance, _) => instance == 2 ? pause.WaitAsync() : Task.CompletedTask;
-        var earlier = farm.ReadAsync(2);
+        Assert.Equal("old", await farm.ReadAsync(2));
         await pause.Reached;
 
         farm.Database = "new";
         await farm.Cache(1).RemoveAsync(Key);
         await farm.CatchUpAsync();
         pause.End();
-        await earlier;
 
-        Assert.Equal("new", await farm.ReadAsync(3));
+        // The first of these reads waits for the end of the stale write.
+        Assert.Equal(("new", "new"), (await farm.ReadAsync(2), await farm.ReadAsync(3)));
+    }
+
+    [Fact]
+    public async Task Set_that_the_second_level_refuses_leaves_no_old_value_there()
+    {
+        await using var farm = await StartAsync(hasSecondLevel: true);
+        await farm.Cache(1).SetAsync(Key, "old");
+        farm.BeforeWrite = static (_, _) => Task.FromException(new IOException("too large"));
+
+        farm.Database = "new";
+        await farm.Cache(1).SetAsync(Key, "new");
+        await farm.CatchUpAsync();
+
+        Assert.Equal(["new", "new", "new"], await farm.ReadAllAsync());
     }
 
     [Fact]

@@ -129,6 +129,8 @@ public class BackplaneFaultTests
         Assert.NotEqual(HealthStatus.Healthy, await farm[3].CheckHealthAsync(MembershipBackplaneExtensions.HealthCheck));
         Assert.Equal(HealthStatus.Healthy, await farm[1].CheckHealthAsync(MembershipBackplaneExtensions.HealthCheck));
         Assert.True(counters[$"membership.backplane.gaps {reason}"] > 0);
+        if (fault == "partition")
+            await Assert.ThrowsAsync<GroupSendException>(() => farm.Hub(3).Groups.RemoveFromGroupAsync(unaffected.Id, "staff"));
 
         if (fault == "partition") farm.Cluster.Heal();
         else farm.Cluster.Start(3);
