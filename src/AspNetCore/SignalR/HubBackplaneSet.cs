@@ -13,6 +13,8 @@ internal sealed class HubBackplaneSet(MembershipClient client, string applicatio
 {
     private readonly ConcurrentQueue<HubBackplane> _backplanes = new();
 
+    public IEnumerable<InstanceGroup> Groups => _backplanes.Select(static backplane => backplane.Group);
+
     public HubBackplane Add(Type hub, IHubProtocol[] protocols)
     {
         var backplane = new HubBackplane(client, InstanceGroupNames.ForHub(application, hub), protocols, options, logger);
@@ -22,7 +24,7 @@ internal sealed class HubBackplaneSet(MembershipClient client, string applicatio
 
     public async Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default)
     {
-        var groups = _backplanes.Select(static backplane => backplane.Group).ToList();
+        var groups = Groups.ToList();
         if (groups.Count == 0) return HealthCheckResult.Healthy("No hub is in use.");
         await Task.WhenAll(groups.Select(static group => group.Started)).WaitAsync(cancellationToken).ConfigureAwait(false);
         var results = groups.ConvertAll(group => group.CheckHealth(context.Registration.FailureStatus));

@@ -54,7 +54,8 @@ internal sealed class StateDriver<TState, TResult>(
         SendQueued();
 
         // The core acts on the first extended write in a step of its own, and the caller may hold the lock.
-        if (isExtended && !Core.Writes.AllowsExtended) ThreadPool.UnsafeQueueUserWorkItem(_ => Resume(inline: false), null);
+        if (isExtended && !Core.Writes.AllowsExtended)
+            ThreadPool.UnsafeQueueUserWorkItem(static driver => driver.Resume(inline: false), this, preferLocal: false);
         return write.Task;
 
         void Refuse(MembershipReason reason, string cause) => write.Fail(ReplicatedWriteException.NotApplied(reason, cause));

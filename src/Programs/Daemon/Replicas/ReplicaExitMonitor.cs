@@ -27,8 +27,7 @@ internal sealed class ReplicaExitMonitor(
         Channel.CreateUnbounded<(WatchedReplica, int)>(new UnboundedChannelOptions { SingleReader = true });
     private readonly Dictionary<WatchedReplica, Watch> _watches = [];
 
-    public IEnumerable<Task> Start(CancellationToken cancellationToken) =>
-        [Task.Run(() => RunAsync(cancellationToken), CancellationToken.None)];
+    public IEnumerable<Task> Start(CancellationToken cancellationToken) => [RunAsync(cancellationToken)];
 
     /// <summary>Begins to watch a client that joins a group, if it is a replica. Returns what to call when its session ends.</summary>
     /// <param name="peer">The id of the process at the Unix socket, or 0.</param>

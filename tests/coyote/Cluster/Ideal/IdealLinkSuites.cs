@@ -103,6 +103,8 @@ public sealed class IdealLinkSuites : ISuiteProvider
             // These affect only the lease times.
             "TotemNode._passedAt", "QuorumNode._confirmedRing", "QuorumNode._confirmedSince", "QuorumNode._allMembersContinued",
             "QuorumNode._carriedExclusiveFrom",
+            // This affects only the wait for announced answers, which these models do not have.
+            "TotemNode._lastFrameAt",
             // These affect only the deadlines in the status.
             "QuorumNode._decidedAt", "QuorumState.<DecidedAt>k__BackingField", "QuorumState.<WaitForAllEndsAt>k__BackingField",
         ],

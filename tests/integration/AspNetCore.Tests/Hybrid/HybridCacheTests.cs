@@ -279,7 +279,7 @@ public class HybridCacheTests
         else if (fault == "crash") farm.Cluster.Crash(3);
         else farm.Cluster.Stop(3);
         await farm.Cluster.SettleAsync();
-        await farm.Cluster.WaitUntilAsync(() => !farm.Group(3).IsAvailable);
+        await farm.Cluster.WaitUntilAsync(() => !farm.Group(3).IsAvailable && (fault == "partition" || !farm.Group(3).IsJoined));
         await farm.CatchUpAsync(1, 2);
     }
 

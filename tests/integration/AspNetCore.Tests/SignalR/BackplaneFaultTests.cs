@@ -123,6 +123,7 @@ public class BackplaneFaultTests
         else farm.Cluster.Stop(3);
         await farm.Cluster.SettleAsync();
         await farm.Cluster.WaitUntilAsync(() => farm[1].HasLogged(LostEvent) && farm[3].HasLogged(GapEvent));
+        if (fault != "partition") await farm.WaitUntilDisconnectedAsync(3);
 
         await Assert.ThrowsAsync<IOException>(() => asking.WaitAsync(AppInstance.WaitTimeout));
         await Assert.ThrowsAsync<IOException>(() => askingBack.WaitAsync(AppInstance.WaitTimeout));
@@ -149,6 +150,7 @@ public class BackplaneFaultTests
         var client = await farm.ConnectAsync(3);
 
         farm.Cluster.Crash(3);
+        await farm.WaitUntilDisconnectedAsync(3);
         farm.Cluster.Start(3);
         await farm.Cluster.WaitUntilAsync(() => farm[3].HasLogged(GapEndedEvent));
         await farm.Hub(1).Clients.Group("lobby").SendAsync(Method, "after");
@@ -168,6 +170,7 @@ public class BackplaneFaultTests
         farm.Cluster.Crash(3);
         var everyone = farm.Hub(3).Clients.All;
         await farm.Cluster.WaitUntilAsync(() => farm[3].HasLogged(GapEvent));
+        await farm.WaitUntilDisconnectedAsync(3);
 
         await farm.ConnectAsync(3);
         var failure = await Assert.ThrowsAsync<GroupSendException>(() => everyone.SendAsync(Method, "withdrawn"));

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Diagnostics.CodeAnalysis;
 using System.IO.Pipelines;
 using System.Text.Json;
+using Membership.AspNetCore.SignalR;
 using Membership.AspNetCore.Tests.Instances;
 using Membership.Testing;
 using Microsoft.AspNetCore.Connections;
@@ -52,6 +53,10 @@ internal sealed class HubFarm : IAsyncDisposable
         }));
         return _instances.Count;
     }
+
+    /// <summary>An instance sees the loss of its daemon on two streams. This waits for that of its groups.</summary>
+    public Task WaitUntilDisconnectedAsync(int instance) =>
+        Cluster.WaitUntilAsync(() => !this[instance].Get<HubBackplaneSet>().Groups.Any(static group => group.IsJoined));
 
     public IHubContext<TestHub> Hub(int instance) => this[instance].Get<IHubContext<TestHub>>();
 
