@@ -102,7 +102,7 @@ internal static class BackupCommand
             return
             [
                 .. from checkpoint in await daemon.Checkpoints.ListAsync("", cancellationToken)
-                   where !Checkpoints.ReplicaLists.IsReserved(checkpoint.Name)
+                   where !Client.Replicas.ReplicaNames.IsReserved(checkpoint.Name)
                    select new SavedCheckpoint(checkpoint.Name, checkpoint.Value.ToArray(), checkpoint.Version),
             ];
         }

@@ -9,10 +9,8 @@ internal static class ReplicaLists
     /// <summary>Keeps <c>mbr checkpoint</c> from replacing a list of replicas, after which an empty one could win.</summary>
     public static void ThrowIfReplicasAreListed(Checkpoint? checkpoint)
     {
-        if (checkpoint is null || FindPrefix(checkpoint.Name) is not { } prefix || TryParse(checkpoint) is not { Replicas.Length: > 0 })
-            return;
-        var name = prefix == ReplicaNames.Prefix ? checkpoint.Name[prefix.Length..] : checkpoint.Name;
-        throw new CliException(ErrorCatalogue.StateListsReplicas, ("name", name));
+        if (checkpoint is not null && ReplicaNames.IsReserved(checkpoint.Name) && TryParse(checkpoint) is { Replicas.Length: > 0 })
+            throw new CliException(ErrorCatalogue.StateListsReplicas, ("name", ReplicaNames.GetShortName(checkpoint.Name)));
     }
 
     /// <summary>Keeps <c>mbr checkpoint</c> from writing a value with which a state could not start.</summary>
@@ -21,19 +19,8 @@ internal static class ReplicaLists
         if (FindPrefix(name) is { } prefix) throw new CliException(ErrorCatalogue.CheckpointNameReserved, ("prefix", prefix));
     }
 
-    public static bool IsReserved(string name) => FindPrefix(name) is not null;
-
-    public static ReplicaRecord? TryParse(Checkpoint? checkpoint)
-    {
-        try
-        {
-            return ReplicaCheckpoint.Parse(checkpoint);
-        }
-        catch (InvalidDataException)
-        {
-            return null;
-        }
-    }
+    public static ReplicaRecord? TryParse(Checkpoint? checkpoint) =>
+        checkpoint is null ? ReplicaRecord.None : ReplicaRecord.TryParse(checkpoint.Value.Span, checkpoint.MayBeStale);
 
     private static string? FindPrefix(string name) =>
         Array.Find([ReplicaNames.Prefix, ReplicaNames.CachePrefix], prefix => name.StartsWith(prefix, StringComparison.Ordinal));
