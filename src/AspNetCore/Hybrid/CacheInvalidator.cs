@@ -11,9 +11,8 @@ namespace Membership.AspNetCore.Hybrid;
 /// <summary>The kinds of messages between caches. An invalidation has its keys or tags, and its sender's wall clock.</summary>
 internal enum InvalidationKind : byte
 {
-    Probe = 1,
-    Keys = 2,
-    Tags = 3,
+    Keys = 1,
+    Tags = 2,
 }
 
 /// <summary>Announces this instance's invalidations, applies those of the others, and invalidates everything after a gap.</summary>
@@ -72,8 +71,6 @@ internal sealed partial class CacheInvalidator : IInstanceGroupHandler, IAsyncDi
         if (isOwn) return;
         switch ((InvalidationKind)message.Kind)
         {
-            case InvalidationKind.Probe:
-                break;
             case InvalidationKind.Keys:
                 foreach (string key in message.ReadStrings()) DropKey(key);
                 break;
@@ -135,7 +132,7 @@ internal sealed partial class CacheInvalidator : IInstanceGroupHandler, IAsyncDi
     private async Task DropTagsAgainAsync(string[] tags, TimeSpan lead)
     {
         if (lead <= TimeSpan.Zero || lead > ClockLeadMax) return;
-        await Task.Delay(lead + RepairInterval, Group.Time).ConfigureAwait(false);
+        await Task.Delay(lead + RepairInterval, _wallClock).ConfigureAwait(false);
         if (!_isDisposed) await Task.WhenAll(tags.Select(DropTagAsync)).ConfigureAwait(false);
     }
 

@@ -5,10 +5,14 @@ namespace Membership.AspNetCore.Hybrid;
 
 /// <summary>Tracks the keys that are being loaded, because Microsoft's cache stores a value even if it was invalidated meanwhile.</summary>
 /// <param name="memory">The local cache, from which the value of a stale fill is removed.</param>
-internal sealed class FillTracker(IMemoryCache memory)
+/// <param name="time">The clock of <see cref="WaitMax"/>.</param>
+internal sealed class FillTracker(IMemoryCache memory, TimeProvider time)
 {
     /// <summary>The tag that stands for all entries.</summary>
     public const string Wildcard = "*";
+
+    /// <summary>How long a stale or abandoned fill may hold up later callers, counted from the first one.</summary>
+    public static readonly TimeSpan WaitMax = TimeSpan.FromSeconds(5);
 
     private readonly Lock _gate = new();
     private readonly ConcurrentDictionary<string, CacheFill> _fills = new(StringComparer.Ordinal);
@@ -19,10 +23,14 @@ internal sealed class FillTracker(IMemoryCache memory)
     /// <summary>
     /// Joins the key's fill, after waiting for the end of a stale one. Call both <see cref="StopWaiting"/> and <see cref="EndLoad"/> later.
     /// </summary>
-    public async ValueTask<CacheFill> JoinAsync(string key, string[] tags, CancellationToken cancellationToken)
+    /// <returns>The fill, or null if an earlier one has outlasted <see cref="WaitMax"/>. The caller must then not use the cache.</returns>
+    public async ValueTask<CacheFill?> JoinAsync(string key, string[] tags, CancellationToken cancellationToken)
     {
-        if (_fills.TryGetValue(key, out var earlier) && earlier.IsStale)
-            await earlier.Ended.Task.WaitAsync(cancellationToken).ConfigureAwait(false);
+        if (_fills.TryGetValue(key, out var earlier) && earlier.IsStale
+            && !await WaitForEndAsync(earlier, cancellationToken).ConfigureAwait(false))
+        {
+            return null;
+        }
         while (true)
         {
             CacheFill fill;
@@ -37,7 +45,7 @@ internal sealed class FillTracker(IMemoryCache memory)
                     return fill;
                 }
             }
-            await fill.Ended.Task.WaitAsync(cancellationToken).ConfigureAwait(false);
+            if (!await WaitForEndAsync(fill, cancellationToken).ConfigureAwait(false)) return null;
         }
     }
 
@@ -81,6 +89,17 @@ internal sealed class FillTracker(IMemoryCache memory)
             }
         }
     }
+
+    private async Task<bool> WaitForEndAsync(CacheFill fill, CancellationToken cancellationToken)
+    {
+        Task wait;
+        lock (_gate) wait = fill.LimitedWait ??= WaitWithLimitAsync();
+        await wait.WaitAsync(cancellationToken).ConfigureAwait(false);
+        return fill.Ended.Task.IsCompleted;
+
+        async Task WaitWithLimitAsync() =>
+            await fill.Ended.Task.WaitAsync(WaitMax, time, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
 }
 
 /// <summary>The overlapping loads of one key. <see cref="FillTracker"/> changes it under its lock.</summary>
@@ -96,6 +115,9 @@ internal sealed class CacheFill(string key)
     public CancellationTokenSource Cancellation { get; } = new();
 
     public TaskCompletionSource Ended { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    /// <summary>The wait that all later callers share, or null before the first.</summary>
+    public Task? LimitedWait { get; set; }
 
     /// <summary>The callers that still wait for the value.</summary>
     public int Waiters { get; set; }

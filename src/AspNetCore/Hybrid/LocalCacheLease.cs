@@ -48,8 +48,7 @@ internal sealed class LocalCacheLease(InstanceGroup group)
 
     private async Task SendAsync(Probe probe)
     {
-        Task delivery;
-        using (var message = InstanceMessageWriter.Begin((byte)InvalidationKind.Probe)) delivery = group.SendAsync(message);
+        var delivery = group.ProbeAsync();
         // The group counts a failure, and the lease expires.
         await delivery.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (delivery.IsCompletedSuccessfully) _confirmed = probe;

@@ -14,7 +14,7 @@ internal sealed class MembershipHybridCache : HybridCache, IAsyncDisposable
     private static readonly HybridCacheEntryOptions LocalReadOnly =
         new() { Flags = Flags.DisableUnderlyingData | Flags.DisableDistributedCache | Flags.DisableLocalCacheWrite };
     private static readonly Counter<long> Bypasses = ClientTelemetry.Meter.CreateCounter<long>(
-        "membership.hybrid_cache.bypasses", "{read}", "Reads that used no cache because invalidations may have been missed, by group.");
+        "membership.hybrid_cache.bypasses", "{read}", "Reads that used no cache because it may have held an invalidated value, by group.");
 
     private readonly HybridCache _inner;
     private readonly IMemoryCache _memory;
@@ -28,7 +28,7 @@ internal sealed class MembershipHybridCache : HybridCache, IAsyncDisposable
         TimeProvider wallClock, ILogger logger)
     {
         (_inner, _memory, _defaultFlags, _hasSecondLevel) = (inner, memory, defaultFlags, hasSecondLevel);
-        _fills = new FillTracker(memory);
+        _fills = new FillTracker(memory, wallClock);
         _invalidator = new CacheInvalidator(client, name, inner, memory, _fills, wallClock, logger);
         Lease = new LocalCacheLease(Group);
     }
@@ -114,6 +114,8 @@ internal sealed class MembershipHybridCache : HybridCache, IAsyncDisposable
     private static HybridCacheEntryOptions WithFlags(HybridCacheEntryOptions? options, Flags flags) =>
         new() { Expiration = options?.Expiration, LocalCacheExpiration = options?.LocalCacheExpiration, Flags = flags };
 
+    private void CountBypass() => Bypasses.Add(1, new KeyValuePair<string, object?>("group", Group.Name));
+
     private async ValueTask ChangeAsync(
         InvalidationKind kind, string[] names, Func<string, ValueTask> change, CancellationToken cancellationToken)
     {
@@ -142,12 +144,17 @@ internal sealed class MembershipHybridCache : HybridCache, IAsyncDisposable
         {
             // The second level is bypassed too, because its entries are checked against this instance's memory of removed tags.
             flags |= Flags.DisableLocalCache | Flags.DisableDistributedCache;
-            Bypasses.Add(1, new KeyValuePair<string, object?>("group", Group.Name));
+            CountBypass();
         }
         // A caller that only peeks gets a miss, as the default value, instead of waiting for a factory.
         if ((flags & Flags.DisableUnderlyingData) != 0 && _fills.IsStale(key)) return default!;
 
-        var fill = await _fills.JoinAsync(key, tags, cancellationToken).ConfigureAwait(false);
+        if (await _fills.JoinAsync(key, tags, cancellationToken).ConfigureAwait(false) is not { } fill)
+        {
+            // Microsoft's cache would let this caller join the factory that hangs.
+            CountBypass();
+            return (flags & Flags.DisableUnderlyingData) != 0 ? default! : await factory(state, cancellationToken).ConfigureAwait(false);
+        }
         var load = LoadAsync(fill, CreateAsync, options, flags, tags).IgnoreFailureIfAbandoned();
         try
         {

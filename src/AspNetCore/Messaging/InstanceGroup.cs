@@ -20,6 +20,7 @@ internal sealed class InstanceGroup : IAsyncDisposable
     private readonly InstanceGroupTelemetry _telemetry;
     private readonly GroupStream _stream;
     private readonly InstanceInbox _inbox;
+    private readonly InstanceOutbox _outbox;
     private readonly PendingDeliveries _deliveries;
     private readonly TimeSpan _sendTimeout;
     private readonly CancellationTokenSource _stopping = new();
@@ -32,8 +33,10 @@ internal sealed class InstanceGroup : IAsyncDisposable
     private volatile bool _isAvailable;
     private volatile bool _isJoined;
     private volatile IReadOnlyList<Member> _members = [];
-    private Member _self;   // This field and the next belong to the inbox's worker.
+    private volatile bool _hasConcurrentSenders;
+    private Member _self;   // This field and those below belong to the inbox's worker.
     private bool _isQuorate;
+    private Task? _awaitedProbe;
 
     public InstanceGroup(
         MembershipClient client, string name, IInstanceGroupHandler handler, ILogger logger, long inboxBytesMax, TimeSpan sendTimeout)
@@ -42,6 +45,7 @@ internal sealed class InstanceGroup : IAsyncDisposable
         _telemetry = new InstanceGroupTelemetry(name, logger);
         _stream = client.CreateGroupStream(client.Options.Label, DefaultLease);
         _inbox = new InstanceInbox(inboxBytesMax, Process, CompleteProcessed, CompleteDiscarded, OnOverflow);
+        _outbox = new InstanceOutbox(_stream, Send);
         _deliveries = new PendingDeliveries(Time, sendTimeout, Abandon);
     }
 
@@ -74,11 +78,19 @@ internal sealed class InstanceGroup : IAsyncDisposable
     /// <exception cref="GroupSendException">The send failed or timed out.</exception>
     public Task SendAsync(InstanceMessageWriter message)
     {
-        var delivery = _deliveries.Add();
+        var delivery = _deliveries.Add(out bool isAlone);
         BinaryPrimitives.WriteInt64LittleEndian(message.Written.Span, delivery.Number);
-        if (_group is { } group) Send(group, delivery, message.Written);
+        if (_group is not null) _outbox.Add(delivery, message.Written, expectsMore: !isAlone || _hasConcurrentSenders);
         else _ = SendAfterFirstJoinAsync(delivery, message.Written.ToArray());
         return delivery.Task;
+    }
+
+    /// <summary>Completes when this instance has processed every message that was acknowledged before the call.</summary>
+    /// <exception cref="GroupSendException">The probe failed or timed out.</exception>
+    public Task ProbeAsync()
+    {
+        using var probe = InstanceMessageWriter.Begin(InstanceMessageReader.ProbeKind);
+        return SendAsync(probe);
     }
 
     /// <param name="longOutageStatus">The status after an outage has outlasted the grace period of the client's health checks.</param>
@@ -94,6 +106,7 @@ internal sealed class InstanceGroup : IAsyncDisposable
     {
         if (_stopping.IsCancellationRequested) return;
         _isAvailable = false;
+        _outbox.Flush();
         await _stopping.CancelAsync().ConfigureAwait(false);
         await _loops.ConfigureAwait(false);
         await _stream.DisposeAsync().ConfigureAwait(false);
@@ -107,21 +120,25 @@ internal sealed class InstanceGroup : IAsyncDisposable
     private async Task SendAfterFirstJoinAsync(PendingDelivery delivery, byte[] message)
     {
         await _firstJoin.Task.WaitAsync(_sendTimeout, Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (_group is { } group && !delivery.Task.IsCompleted) Send(group, delivery, message);
+        if (_group is not null && !delivery.Task.IsCompleted) _outbox.Add(delivery, message, expectsMore: false);
     }
 
-    private void Send(ProcessGroup group, PendingDelivery delivery, ReadOnlyMemory<byte> message)
+    private void Send(ReadOnlyMemory<byte> payload, ReadOnlySpan<PendingDelivery> deliveries)
     {
         try
         {
-            delivery.Send = group.BeginSend(message, V1.DeliveryLevel.Agreed);
-            _telemetry.RecordSent();
+            var send = _group!.BeginSend(payload, V1.DeliveryLevel.Agreed);   // The outbox gets nothing before the first join.
+            foreach (var delivery in deliveries) delivery.Send = send;
+            _telemetry.RecordSent(deliveries.Length);
         }
         catch (Exception refused) when (refused is GroupSendException or ObjectDisposedException)
         {
-            _telemetry.RecordSendFailure();
-            _deliveries.Remove(delivery.Number)?.Fail(
-                refused as GroupSendException ?? new GroupSendException(MembershipReason.Unavailable, false, $"{Name} was left.", refused));
+            foreach (var delivery in deliveries)
+            {
+                _telemetry.RecordSendFailure();
+                _deliveries.Remove(delivery.Number)?.Fail(refused as GroupSendException
+                    ?? new GroupSendException(MembershipReason.Unavailable, false, $"{Name} was left.", refused));
+            }
         }
     }
 
@@ -184,7 +201,7 @@ internal sealed class InstanceGroup : IAsyncDisposable
         }
     }
 
-    private void Receive(MessageInPlace message) => _inbox.Add(new InboxItem(message.Sender, message.Payload.ToArray()));
+    private void Receive(MessageInPlace message) => InstanceOutbox.Unpack(message.Sender, message.Payload, _inbox);
 
     private void Queue(Action change)
     {
@@ -196,7 +213,8 @@ internal sealed class InstanceGroup : IAsyncDisposable
         try
         {
             if (item.Change is { } change) change();
-            else _handler.OnMessage(item.Sender, item.Sender == _self, new InstanceMessageReader(item.Message));
+            else if (new InstanceMessageReader(item.Message) is { Kind: not InstanceMessageReader.ProbeKind } message)
+                _handler.OnMessage(item.Sender, item.Sender == _self, message);
         }
         catch (Exception failure)
         {
@@ -210,6 +228,7 @@ internal sealed class InstanceGroup : IAsyncDisposable
     // Senders that resume together send their next messages in one batch.
     private void CompleteProcessed()
     {
+        if (_processed.Count > 0) _hasConcurrentSenders = _processed.Count > 1;
         foreach (var delivery in _processed) delivery.TrySetResult();
         _processed.Clear();
     }
@@ -231,19 +250,36 @@ internal sealed class InstanceGroup : IAsyncDisposable
 
     private void OnDisconnected(string cause)
     {
-        _isJoined = false;
+        (_isJoined, _awaitedProbe) = (false, null);
         BeginGap(InstanceGap.Disconnected, cause);
     }
 
     private void OnQuorate()
     {
+        // The group's stream may have lost its connection too without having noticed. Then only a probe shows that it works.
+        if (!_isQuorate && _isJoined && IsInGap) _ = EndGapAfterProbeAsync();
         _isQuorate = true;
         BecomeAvailableIfPossible();
     }
 
+    private async Task EndGapAfterProbeAsync()
+    {
+        if (_stopping.IsCancellationRequested) return;
+        var probe = _awaitedProbe = ProbeAsync();
+        await probe.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!probe.IsCompletedSuccessfully) await Task.Delay(_client.Options.ReconnectDelayMax, Time).ConfigureAwait(false);
+        Queue(() =>
+        {
+            if (_awaitedProbe != probe) return;
+            _awaitedProbe = null;
+            if (probe.IsCompletedSuccessfully) BecomeAvailableIfPossible();
+            else _ = EndGapAfterProbeAsync();
+        });
+    }
+
     private void OnInquorate(InstanceGap gap, string cause)
     {
-        _isQuorate = false;
+        (_isQuorate, _awaitedProbe) = (false, null);
         BeginGap(gap, cause);
     }
 
@@ -264,7 +300,7 @@ internal sealed class InstanceGroup : IAsyncDisposable
 
     private void BecomeAvailableIfPossible()
     {
-        if (!_isJoined || !_isQuorate) return;
+        if (!_isJoined || !_isQuorate || _awaitedProbe is not null) return;
         if (_outage is { } outage)
         {
             _telemetry.ReportGapEnded(Time.GetElapsedTime(outage.Since));

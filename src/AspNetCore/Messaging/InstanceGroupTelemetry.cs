@@ -18,7 +18,7 @@ internal sealed partial class InstanceGroupTelemetry(string group, ILogger logge
 
     private readonly KeyValuePair<string, object?> _groupTag = new("group", group);
 
-    public void RecordSent() => Sent.Add(1, _groupTag);
+    public void RecordSent(int count) => Sent.Add(count, _groupTag);
 
     public void RecordSendFailure() => Failed.Add(1, _groupTag);
 

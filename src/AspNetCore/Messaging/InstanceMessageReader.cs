@@ -13,6 +13,12 @@ internal struct InstanceMessageReader
 {
     public const int HeaderBytes = sizeof(long) + 1;
 
+    /// <summary>The kind of a message without fields, which only its sender awaits. No handler sees it.</summary>
+    public const byte ProbeKind = 0;
+
+    /// <summary>The kind of a message whose fields are whole messages. No handler sees it.</summary>
+    public const byte BatchKind = byte.MaxValue;
+
     private ReadOnlyMemory<byte> _rest;
 
     public InstanceMessageReader(ReadOnlyMemory<byte> message)

@@ -25,13 +25,14 @@ internal sealed class PendingDeliveries : IDisposable
         _timer = time.CreateTimer(_ => FailOverdue(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 
-    public PendingDelivery Add()
+    public PendingDelivery Add(out bool isAlone)
     {
         var delivery = new PendingDelivery(Interlocked.Increment(ref _lastNumber), _time.GetTimestamp());
         lock (_gate)
         {
             ObjectDisposedException.ThrowIf(_isDisposed, this);
             _pending.Add(delivery.Number, delivery);
+            isAlone = _pending.Count == 1;
             if (!_isTimerSet) _isTimerSet = _timer.Change(CheckInterval, Timeout.InfiniteTimeSpan);
         }
         return delivery;
@@ -76,7 +77,7 @@ internal sealed class PendingDelivery(long number, long startedAt)
 
     public long StartedAt => startedAt;
 
-    /// <summary>The message in the client's outbox, or null while it waits for the first join.</summary>
+    /// <summary>The group message that carries this one, or null while it waits for its batch or the first join.</summary>
     public PendingSend? Send { get; set; }
 
     public void Fail(Exception failure)

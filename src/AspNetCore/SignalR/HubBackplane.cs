@@ -41,6 +41,14 @@ internal sealed class HubBackplane : IInstanceGroupHandler, IAsyncDisposable
         Results.OnDisconnected(connection);
     }
 
+    public bool TryTurnAway(string id, Exception cause)
+    {
+        if (_connections.Find(id) is not { } connection) return false;
+        _telemetry.ReportSetupFailure(id, cause);
+        connection.Close("setup_failed");
+        return true;
+    }
+
     public Task SendToConnectionAsync(string id, string method, object?[] arguments, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(id);
@@ -71,7 +79,7 @@ internal sealed class HubBackplane : IInstanceGroupHandler, IAsyncDisposable
         ArgumentNullException.ThrowIfNull(connectionId);
         ArgumentNullException.ThrowIfNull(groupName);
         if (cancellationToken.IsCancellationRequested) return Task.FromCanceled(cancellationToken);
-        // SignalR forbids a client to reconnect if the hub's OnConnectedAsync throws, so this must work without the daemon.
+        // Hubs add new connections to groups, and clients must be able to connect without the daemon.
         if (!Group.IsJoined && _connections.ChangeGroup(change, connectionId, groupName)) return Task.CompletedTask;
         // The connection may be in the other partition, and would stay in its groups unnoticed.
         if (Group is { IsJoined: true, IsInGap: true } && _connections.Find(connectionId) is null)

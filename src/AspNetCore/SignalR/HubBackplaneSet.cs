@@ -22,6 +22,9 @@ internal sealed class HubBackplaneSet(MembershipClient client, string applicatio
         return backplane;
     }
 
+    /// <summary>Closes a connection that its hub could not set up, so that its client reconnects. Returns false if it is unknown.</summary>
+    public bool TryTurnAway(string connectionId, Exception cause) => _backplanes.Any(each => each.TryTurnAway(connectionId, cause));
+
     public async Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default)
     {
         var groups = Groups.ToList();

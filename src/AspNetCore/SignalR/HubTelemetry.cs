@@ -18,6 +18,8 @@ internal sealed partial class HubTelemetry(string group, ILogger logger)
 
     public void ReportWriteFailure(string connection, Exception failure) => LogWriteFailure(logger, group, connection, failure);
 
+    public void ReportSetupFailure(string connection, Exception failure) => LogSetupFailure(logger, group, connection, failure);
+
     public void ReportUnsent(HubMessageKind kind, Exception failure) => LogUnsent(logger, group, kind, failure);
 
     [LoggerMessage(EventId = 8321, Level = LogLevel.Warning, Message =
@@ -34,4 +36,8 @@ internal sealed partial class HubTelemetry(string group, ILogger logger)
 
     [LoggerMessage(EventId = 8324, Level = LogLevel.Warning, Message = "{Group}: could not send the message {Kind} about a client result.")]
     private static partial void LogUnsent(ILogger logger, string group, HubMessageKind kind, Exception failure);
+
+    [LoggerMessage(EventId = 8325, Level = LogLevel.Warning, Message =
+        "{Group}: closing the connection {Connection}, whose OnConnectedAsync could not reach the cluster, so that its client reconnects.")]
+    private static partial void LogSetupFailure(ILogger logger, string group, string connection, Exception failure);
 }

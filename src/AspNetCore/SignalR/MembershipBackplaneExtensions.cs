@@ -42,6 +42,7 @@ public static class MembershipBackplaneExtensions
             provider.GetRequiredService<IOptions<MembershipBackplaneOptions>>().Value,
             provider.GetRequiredService<ILogger<HubBackplane>>()));
         services.AddSingleton(typeof(HubLifetimeManager<>), typeof(MembershipHubLifetimeManager<>));
+        services.Configure<HubOptions>(static options => options.AddFilter(new ReconnectingHubFilter()));
         return builder;
     }
 }

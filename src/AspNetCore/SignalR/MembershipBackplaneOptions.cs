@@ -15,7 +15,8 @@ public sealed class MembershipBackplaneOptions
     public long InstanceBacklogBytesMax { get; set; } = 32 << 20;
 
     /// <summary>
-    /// How long a send waits for its delivery before it throws. Default 5 s, which outlasts a node's failure or a daemon's restart.
+    /// How long a send waits for its delivery before it throws. Default 5 s, which outlasts a daemon's restart, and a node's failure
+    /// unless the cluster's timing is <c>wan</c>.
     /// </summary>
     public TimeSpan SendTimeout { get; set; } = TimeSpan.FromSeconds(5);
 

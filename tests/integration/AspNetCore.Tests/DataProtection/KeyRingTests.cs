@@ -84,6 +84,20 @@ public sealed class KeyRingTests : CacheInstances
         Assert.Equal(HealthStatus.Healthy, (await CheckAsync(host, "membership-key-ring")).Status);
     }
 
+    [Fact(Timeout = Limit)]
+    public async Task Loads_during_an_outage_repeat_its_failure_without_asking_the_daemon()
+    {
+        var ring = Open(1, "a");
+        Cluster.Crash(1);
+
+        var first = Assert.ThrowsAny<MembershipException>(ring.GetAllElements);
+        Assert.Same(first, Assert.Throws<MembershipException>(ring.GetAllElements).InnerException);
+
+        Cluster.Start(1);
+        await Cluster.SettleAsync();
+        await Cluster.WaitUntilAsync(() => Record.Exception(ring.GetAllElements) is null);
+    }
+
     [Fact]
     public void No_key_is_stored_while_an_older_daemon_could_show_it() =>
         Assert.Throws<MembershipException>(static () => CheckpointKeyRepository.ThrowIfSecretsAreVisible(6));

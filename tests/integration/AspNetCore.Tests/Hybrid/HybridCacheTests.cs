@@ -3,6 +3,7 @@ using Membership.AspNetCore.Tests.Instances;
 using Microsoft.Extensions.Caching.Hybrid;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Time.Testing;
 using Xunit;
 using static Membership.AspNetCore.Tests.Hybrid.HybridFarm;
 
@@ -130,6 +131,56 @@ public class HybridCacheTests
 
         Assert.True(factoryToken.IsCancellationRequested);
         Assert.Equal("new", await farm.ReadAsync(2));
+    }
+
+    [Theory]
+    [InlineData("invalidated")]
+    [InlineData("canceled")]
+    public async Task Factory_that_hangs_holds_up_later_callers_for_a_limited_time(string fate)
+    {
+        var clock = new FakeTimeProvider(DateTimeOffset.UtcNow);
+        await using var farm = await StartAsync(hasSecondLevel: false, clock);
+        using var cancellation = new CancellationTokenSource();
+        var pause = new Pause();
+        var hanging = farm.ReadAsync(1, _ => pause.WaitAsync(), cancellation.Token);
+        await pause.Reached;
+        if (fate == "invalidated") await farm.Cache(1).RemoveAsync(Key);
+        else
+        {
+            await cancellation.CancelAsync();
+            await Assert.ThrowsAnyAsync<OperationCanceledException>(() => hanging);
+        }
+
+        farm.Database = "new";
+        var later = farm.ReadAsync(1);
+        Assert.False(later.IsCompleted);
+        await farm.Cluster.WaitUntilAsync(() =>
+        {
+            clock.Advance(FillTracker.WaitMax);
+            return later.IsCompleted;
+        });
+
+        Assert.Equal(("new", "new"), (await later, await farm.ReadAsync(1)));
+        pause.End();
+    }
+
+    [Fact]
+    public async Task Removal_of_a_tag_reaches_entries_that_an_instance_with_a_fast_clock_has_dated()
+    {
+        var (now, lead) = (DateTimeOffset.UtcNow, TimeSpan.FromSeconds(3));
+        var (fast, slow) = (new FakeTimeProvider(now + lead), new FakeTimeProvider(now));
+        await using var farm = await StartAsync(hasSecondLevel: true, fast, slow);
+        await farm.Cache(1).SetAsync(Key, "old", tags: [Tag]);
+        await farm.CatchUpAsync();
+        farm.Database = "new";
+        Assert.Equal("old", await farm.ReadAsync(2));
+
+        await farm.Cache(1).RemoveByTagAsync(Tag);
+        await farm.CatchUpAsync();
+        slow.Advance(2 * lead);
+
+        using var timeout = new CancellationTokenSource(AppInstance.WaitTimeout);
+        while (await farm.ReadAsync(2) != "new") await farm.CatchUpAsync().WaitAsync(timeout.Token);
     }
 
     [Fact]

@@ -34,13 +34,15 @@ internal sealed class HybridFarm : IAsyncDisposable
 
     public AppInstance this[int instance] => _instances[instance - 1];
 
-    public static async Task<HybridFarm> StartAsync(bool hasSecondLevel)
+    /// <param name="clocks">The clocks of the first instances. The others use the system's.</param>
+    public static async Task<HybridFarm> StartAsync(bool hasSecondLevel, params TimeProvider[] clocks)
     {
         var farm = new HybridFarm(await TestCluster.StartAsync());
         foreach (int node in farm.Cluster.Nodes)
         {
             farm._instances.Add(new AppInstance(services =>
             {
+                if (node <= clocks.Length) services.AddSingleton(clocks[node - 1]);
                 services.AddHybridCache();
                 services.AddMembershipHybridCache(farm.Name).Services.UseTestCluster(farm.Cluster, node);
                 if (hasSecondLevel) services.AddSingleton<IDistributedCache>(new SharedCache(farm, node));
@@ -73,12 +75,7 @@ internal sealed class HybridFarm : IAsyncDisposable
     /// <summary>Waits until the instances, by default all, have processed every message that was acknowledged.</summary>
     public async Task CatchUpAsync(params int[] instances)
     {
-        foreach (int instance in instances is [] ? Cluster.Nodes : instances)
-        {
-            Task delivery;
-            using (var probe = InstanceMessageWriter.Begin((byte)InvalidationKind.Probe)) delivery = Group(instance).SendAsync(probe);
-            await delivery;
-        }
+        foreach (int instance in instances is [] ? Cluster.Nodes : instances) await Group(instance).ProbeAsync();
     }
 
     public async ValueTask DisposeAsync()

@@ -183,6 +183,35 @@ public class BackplaneFaultTests
     }
 
     [Fact]
+    public async Task Client_whose_greeting_cannot_be_broadcast_may_reconnect_and_is_served_after_the_outage()
+    {
+        await using var farm = await HubFarm.StartAsync(configure: static options => options.SendTimeout = TimeSpan.FromMilliseconds(1));
+        using var counters = new GroupCounters(farm.Name);
+        farm.Cluster.Crash(3);
+
+        await (await farm.ConnectAsync<GreetingHub>(3)).ExpectCloseAsync();
+        Assert.Equal(1, counters["membership.signalr.closed_connections setup_failed"]);
+
+        farm.Cluster.Start(3);
+        await farm.Cluster.WaitUntilAsync(() => farm[3].HasLogged(GapEndedEvent));
+        var reconnected = await farm.ConnectAsync<GreetingHub>(farm.AddInstance(3, farm.Name));
+        Assert.Equal("hello", await reconnected.ReceiveAsync());
+    }
+
+    [Fact]
+    public async Task Unawaited_messages_of_any_size_keep_their_order()
+    {
+        await using var farm = await HubFarm.StartAsync();
+        var (client, everyone) = (await farm.ConnectAsync(2), farm.Hub(1).Clients.All);
+        await everyone.SendAsync(Method, "start");
+        var texts = Enumerable.Range(0, 200).Select(static index => $"{index}".PadRight(index % 50 == 25 ? 40_000 : 500)).ToList();
+
+        await Task.WhenAll(texts.Append("end").Select(text => everyone.SendAsync(Method, text)));
+
+        Assert.Equal(texts.Prepend("start"), await client.ReceiveUntilAsync("end"));
+    }
+
+    [Fact]
     public async Task Invocation_fails_if_the_instance_of_its_client_stops()
     {
         await using var farm = await HubFarm.StartAsync();
@@ -203,7 +232,12 @@ public class BackplaneFaultTests
         var client = await farm.ConnectAsync(2);
         await using var group = await farm.Cluster.Client(1).JoinAsync(InstanceGroupNames.ForHub(farm.Name, typeof(TestHub)));
 
-        byte[][] malformed = [[], [0, 0, 0, 0, 0, 0, 0, 0, 99], [0, 0, 0, 0, 0, 0, 0, 0, 1, 255, 255, 255, 255]];
+        byte[] number = new byte[sizeof(long)];
+        byte[][] malformed =
+        [
+            [], [.. number, 99], [.. number, 1, 255, 255, 255, 255], [.. number, InstanceMessageReader.BatchKind, 1],
+            [.. number, InstanceMessageReader.BatchKind, 255, 255, 255, 255],
+        ];
         foreach (byte[] message in malformed) await group.SendAsync(message);
         var failure = await Assert.ThrowsAsync<GroupSendException>(() =>
             farm.Hub(2).Clients.All.SendAsync(Method, new string('x', 9 << 20)));

@@ -23,6 +23,15 @@ internal class TestHub : Hub
 
 internal sealed class OtherHub : TestHub;
 
+internal sealed class GreetingHub : TestHub
+{
+    public override async Task OnConnectedAsync()
+    {
+        await base.OnConnectedAsync();
+        await Clients.All.SendAsync("Receive", "hello");
+    }
+}
+
 /// <summary>A client that speaks the JSON protocol to SignalR's real connection handler, over pipes.</summary>
 internal sealed class HubTestClient : IAsyncDisposable, IConnectionLifetimeNotificationFeature
 {
