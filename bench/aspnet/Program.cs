@@ -5,7 +5,7 @@ using System.Globalization;
 using Membership.Bench.AspNet;
 using Membership.Namespaces;
 
-const int Usage = 64, SystemNotInstalled = 69, Rounds = 3;
+const int Usage = 64, SystemNotInstalled = 69, Rounds = 7;
 if (args is [InstanceProcess.CommandFlag, var system, var address, var application])
 {
     await Instance.RunAsync(system, address, application);
