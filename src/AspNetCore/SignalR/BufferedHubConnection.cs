@@ -82,17 +82,18 @@ internal sealed class BufferedHubConnection(HubConnectionContext context, long b
         {
             telemetry.ReportSlowConnection(Id, backlogBytesMax);
             Close("slow_connection");
-            _ = AbortIfStalledAsync();
+            _ = AbandonCloseMessageAsync();
         }
         written?.SetResult();
         return false;
     }
 
-    /// <summary>The request to close waits behind the blocked write of a client that does not read at all.</summary>
-    private async Task AbortIfStalledAsync()
+    /// <summary>SignalR ends a connection only after it has written its close message, which a stalled client never reads.</summary>
+    private async Task AbandonCloseMessageAsync()
     {
-        await Task.Delay(CloseTimeout, time, context.ConnectionAborted).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (!context.ConnectionAborted.IsCancellationRequested) context.Abort();
+        var output = context.Features.Get<IConnectionTransportFeature>()?.Transport.Output;
+        await Task.Delay(CloseTimeout, time).ConfigureAwait(false);
+        output?.CancelPendingFlush();
     }
 
     private async Task DrainAsync(SerializedHubMessage message, TaskCompletionSource? written)
