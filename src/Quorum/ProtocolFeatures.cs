@@ -122,6 +122,9 @@ public static class ProtocolFeatures
     /// <summary>An operator can promote a copy by stating that the absent nodes have stayed down.</summary>
     public const uint StayedDown = ProtocolVersions.V7;
 
+    /// <summary>The keeper compares a copy of another branch with the primary, and positions can justify a promotion.</summary>
+    public const uint ComparedHistories = ProtocolVersions.V7;
+
     /// <summary>Without quorum, an operator can set the expected votes to those of the members, and so do without the witness.</summary>
     public const uint OverrideWithoutWitness = ProtocolVersions.V7;
 

@@ -22,7 +22,7 @@ public enum CopyAction
     [JsonStringEnumMemberName("verify")]
     Verify,
 
-    /// <summary>Replicates from the primary without changing existing data.</summary>
+    /// <summary>Replicates from the primary without changing existing data. A prefix of its log joins its branch.</summary>
     [JsonStringEnumMemberName("resume")]
     Resume,
 
@@ -63,9 +63,9 @@ public sealed record CopyWaitSet(IReadOnlyList<CopyReference> Copies, bool MayAc
 public sealed record CopyConnection(uint Node, ulong? Identity, bool IsCaughtUp, ulong LagBytes = 0);
 
 /// <summary>How far the log of an idle copy reaches, or that of all copies for which a primary waits.</summary>
-/// <param name="WasSecondary">The data came from a primary by replication.</param>
+/// <param name="IsTimelinePrefix">The log is known to be a prefix of the one that the primary of its timeline wrote.</param>
 public sealed record CopyLogPosition(
-    ulong Database, uint Timeline, ulong Offset, [property: JsonPropertyName("was_replica")] bool WasSecondary);
+    ulong Database, uint Timeline, ulong Offset, [property: JsonPropertyName("was_replica")] bool IsTimelinePrefix);
 
 /// <summary>How far a primary has written its log, or one of its secondaries has replayed it.</summary>
 /// <param name="LagBytes">How far the replay is behind the primary; 0 while it keeps up.</param>

@@ -17,7 +17,7 @@ public enum BranchRefusalKind
     /// <summary>The node has the primary role.</summary>
     IsPrimary,
 
-    /// <summary>The resource has a record, or the node's data was managed by a cluster before.</summary>
+    /// <summary>The resource has a record, or the node's data has a history that cannot be compared.</summary>
     HasHistory,
 
     /// <summary>The node's data may have writes that the chosen copy lacks.</summary>
@@ -31,6 +31,9 @@ public enum BranchRefusalKind
 
     /// <summary>The node's copy is in sync.</summary>
     IsInSync,
+
+    /// <summary>Without the node's copy, too few would be in sync to acknowledge writes.</summary>
+    IsNeeded,
 
     /// <summary>The resource is an OCF agent, which chooses its primary and copies its data itself.</summary>
     AgentDecides,
@@ -77,8 +80,9 @@ public static class BranchRule
         foreach (var copy in set.Copies)
         {
             if (copy.Report is not { } report) return new(BranchRefusalKind.NotReported, copy.Node);
-            if (report.Branch != 0 && set.Spec.Capabilities.MarksBranch) return new(BranchRefusalKind.HasHistory, copy.Node);
-            if (copy != chosen && report.State != CopyState.Empty && !IsBehind(report, own))
+            if (report.Branch != 0 && set is { Spec.Capabilities.MarksBranch: true, ComparesHistories: false })
+                return new(BranchRefusalKind.HasHistory, copy.Node);
+            if (copy != chosen && report.State != CopyState.Empty && !IsBehind(set, report, own))
                 return new(BranchRefusalKind.MayBeAhead, copy.Node);
         }
 
@@ -115,7 +119,10 @@ public static class BranchRule
         if (set.Primary?.Node == node) return new(BranchRefusalKind.IsPrimary, node);
         if (set.OpenPrimary is null) return new(BranchRefusalKind.NoPrimary, node);
         if (copy.Report is null) return new(BranchRefusalKind.NotReported, node);
-        return set.GetSyncState(copy) == SyncState.InSync ? new(BranchRefusalKind.IsInSync, node) : null;
+        if (set.GetSyncState(copy) != SyncState.InSync) return null;
+        if (!set.ComparesHistories) return new(BranchRefusalKind.IsInSync, node);
+        var others = set.Copies.Count(each => each != copy && each.IsReachable && set.GetSyncState(each) == SyncState.InSync);
+        return others < set.Replication.MinInSync ? new(BranchRefusalKind.IsNeeded, node) : null;
     }
 
     /// <summary>Creates the request for a promotion that <see cref="CheckPromotion"/> has allowed.</summary>
@@ -124,8 +131,10 @@ public static class BranchRule
     {
         var highest = set.Copies.Select(static copy => copy.Report?.Branch ?? 0).Append(set.Record?.Branch ?? 0).Max();
         var number = Math.Min((highest >> NumberShift) + 1, ushort.MaxValue);
-        var adoptsOthers = !mayLoseWrites && set.Spec.Capabilities.MarksBranch;
-        var claimants = set.Copies.Where(copy => copy.Node == node || (adoptsOthers && copy.Report is { State: not CopyState.Empty }));
+
+        // The standbys of a database that no cluster has managed join at once, even if the primary no longer has their last WAL.
+        var claimants = set.Copies.Where(copy => copy.Node == node
+            || (!mayLoseWrites && set.Spec.Capabilities.MarksBranch && copy.Report is { State: not CopyState.Empty, Branch: 0 }));
         return new BranchRequest(
             node, (number << NumberShift) | (salt >> (64 - NumberShift)), [.. claimants.Select(static copy => copy.Node)]);
     }
@@ -139,6 +148,11 @@ public static class BranchRule
                 : null,
         };
 
-    private static bool IsBehind(CopyReport copy, CopyReport chosen) =>
-        chosen.Position is { } ahead && copy.Position?.IsCoveredBy(ahead) == true;
+    /// <summary>Within a branch, each timeline begins with all writes that were acknowledged on the earlier ones.</summary>
+    private static bool IsBehind(CopySet set, CopyReport copy, CopyReport chosen) =>
+        (copy.Position, chosen.Position) is ({ } own, { } ahead)
+        && (set.Spec.Capabilities.MarksBranch && (copy.Branch, chosen.Branch) != (0, 0)
+            ? copy.Branch == chosen.Branch && ahead.IsTimelinePrefix && own.Timeline <= ahead.Timeline
+                && (own with { Timeline = ahead.Timeline }).IsCoveredBy(ahead)
+            : own.IsCoveredBy(ahead));
 }

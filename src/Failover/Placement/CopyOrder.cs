@@ -47,7 +47,7 @@ public abstract record CopyOrder
 /// <summary>The changes that a copy may make to its data in order to follow a primary.</summary>
 public enum FollowPermission
 {
-    /// <summary>The copy is in the in-sync set, so it may only receive more of the log.</summary>
+    /// <summary>The copy is in the in-sync set, or may have diverged, so it may only receive more of the log.</summary>
     Resume,
 
     /// <summary>The copy may be rewound or overwritten, after it has taken a new identity.</summary>

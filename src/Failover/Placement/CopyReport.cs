@@ -27,12 +27,12 @@ public enum CopyConditions : byte
 
 /// <summary>How far the log of a copy reaches.</summary>
 /// <param name="Database">Identifies the database. Offsets of different databases or timelines cannot be compared.</param>
-/// <param name="WasSecondary">The data came from a primary by replication, so it is a prefix of that timeline.</param>
-public sealed record CopyPosition(ulong Database, uint Timeline, ulong Offset, bool WasSecondary)
+/// <param name="IsTimelinePrefix">See <see cref="CopyLogPosition.IsTimelinePrefix"/>.</param>
+public sealed record CopyPosition(ulong Database, uint Timeline, ulong Offset, bool IsTimelinePrefix)
 {
     /// <summary>Returns true if the other copy provably has everything that this one has.</summary>
     public bool IsCoveredBy(CopyPosition other) =>
-        WasSecondary && Database == other.Database && Timeline == other.Timeline && Offset <= other.Offset;
+        IsTimelinePrefix && Database == other.Database && Timeline == other.Timeline && Offset <= other.Offset;
 }
 
 /// <summary>The number of bytes by which a secondary is behind its primary.</summary>
@@ -114,7 +114,7 @@ public sealed record CopyReport(string Name, ulong StartNumber, CopyState State)
             writer.WriteUInt64(position.Database);
             writer.WriteUInt32(position.Timeline);
             writer.WriteUInt64(position.Offset);
-            writer.WriteBoolean(position.WasSecondary);
+            writer.WriteBoolean(position.IsTimelinePrefix);
         }
 
         writer.WriteBoolean(Progress is not null);

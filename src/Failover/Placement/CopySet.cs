@@ -66,7 +66,7 @@ public enum SyncState
     /// <summary>The copy may lack acknowledged writes, and does not replicate.</summary>
     Outdated,
 
-    /// <summary>The data belongs to another branch or database. Only <c>mbr resource rebuild</c> touches it.</summary>
+    /// <summary>The data may have writes that the primary lacks. Only <c>mbr resource rebuild</c> touches it.</summary>
     Diverged,
 }
 
@@ -118,6 +118,9 @@ public sealed record CopySet(ResourceSpec Spec, IReadOnlyList<DataCopy> Copies, 
     /// <inheritdoc cref="Quorum.ProtocolFeatures.CheckedPromotions"/>
     internal bool ChecksPromotions { get; init; }
 
+    /// <inheritdoc cref="Quorum.ProtocolFeatures.ComparedHistories"/>
+    internal bool ComparesHistories { get; init; }
+
     /// <summary>A planned stop of the primary waits for <see cref="CopyOrder.Prepare"/>. No replicated decision reads this.</summary>
     internal bool AwaitsPreparation { get; init; }
 
@@ -164,15 +167,14 @@ public sealed record CopySet(ResourceSpec Spec, IReadOnlyList<DataCopy> Copies, 
 
     public DataCopy? FindCopy(NodeId node) => Copies.FirstOrDefault(copy => copy.Node == node);
 
-    /// <summary>Returns true if the report is about data that must not follow the primary without a rebuild.</summary>
+    /// <summary>Returns true if the report is about data that must not be rewritten without a rebuild.</summary>
     public bool IsDiverged(CopyReport report) =>
         report.State == CopyState.Diverged
         || (Spec.Capabilities.MarksBranch && Record is { } record && report.State != CopyState.Empty && report.Branch != record.Branch);
 
     /// <summary>Returns true if the data belongs to the branch that the current one continues, and may join it as it is.</summary>
-    internal bool MayJoinBranch(NodeId node, CopyReport report) =>
-        Spec.Capabilities.MarksBranch && report is { IsUsable: true, State: CopyState.Idle } && report.Branch == Record?.Origin?.Branch
-        && Heirs.Contains(node);
+    internal bool IsHeir(NodeId node, CopyReport report) =>
+        Spec.Capabilities.MarksBranch && report.Branch == Record?.Origin?.Branch && Heirs.Contains(node);
 
     public SyncState GetSyncState(DataCopy copy)
     {
@@ -180,7 +182,8 @@ public sealed record CopySet(ResourceSpec Spec, IReadOnlyList<DataCopy> Copies, 
         if (!IsCurrent && Primary is null) return SyncState.Unknown;
         if (copy.Report is not { } report) return record.HasNode(copy.Node) ? SyncState.InSync : SyncState.Outdated;
         if (record.InSync.Contains(new CopyId(copy.Node, report.Identity))) return SyncState.InSync;
-        if (IsDiverged(report) && !MayJoinBranch(copy.Node, report)) return SyncState.Diverged;
+        if (report.State == CopyState.Diverged) return SyncState.Diverged;
+        if (IsDiverged(report)) return ComparesHistories || IsHeir(copy.Node, report) ? SyncState.Outdated : SyncState.Diverged;
         if (OpenPrimary is null || report.State is not (CopyState.Following or CopyState.Copying)) return SyncState.Outdated;
         return report.State == CopyState.Following && Replication.Async.Contains(copy.Node) ? SyncState.Async : SyncState.CatchingUp;
     }

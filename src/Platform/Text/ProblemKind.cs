@@ -173,7 +173,7 @@ public sealed record ProblemKind(string Name, IReadOnlyList<ProblemSeverity> Lev
 
     public static readonly ProblemKind RestartPending = Define("resource-restart-pending", [Warning],
         "{0} needs a restart for its new settings",
-        "A changed [parameter of PostgreSQL](../recipes/postgresql.md#change-postgresqls-settings) takes effect only at a restart.",
+        "A changed [parameter of PostgreSQL](../recipes/postgresql.md#change-postgresqls-settings), or an upgrade, needs a restart.",
         "Run `mbr resource restart` when a switchover suits you.");
 
     public static readonly ProblemKind ReplicationUnsafe = Define("replication-unsafe", [Warning],

@@ -198,7 +198,22 @@ public class RollingRestartTests
         Assert.Equal(new NodeId(2), GetStatus(world, Reader).Owner);
     }
 
-    private static (SimulatedCluster World, CopyScenario Scenario) Boot(int copies, int minInSync = 1, TimeSpan? grace = null)
+    [Fact]
+    public void Reader_does_not_start_on_an_outdated_copy_while_there_is_no_primary()
+    {
+        var (world, _) = Boot(2);
+        world.Hosts[1].LosePower();
+        Wait(world);
+
+        world.Hosts[0].LosePower();
+        world.Hosts[1].Start(hasDisk: true);
+        Wait(world);
+
+        Assert.Equal((ReasonCodes.NotInSync, null), (GetStatus(world, Name).Code, GetStatus(world, Reader).Owner));
+    }
+
+    internal static (SimulatedCluster World, CopyScenario Scenario) Boot(
+        int copies, int minInSync = 1, TimeSpan? grace = null, Func<int, int>? choose = null)
     {
         var quorum = new QuorumOptions
         {
@@ -215,8 +230,8 @@ public class RollingRestartTests
             ],
         };
         var world = new SimulatedCluster(options, 1, new KeyedHashCipherSuite());
-        var scenario =
-            new CopyScenario(world, static _ => 0, (time, until) => world.RunTo(world.Now + time, until), static action => action());
+        var scenario = new CopyScenario(
+            world, choose ?? (static _ => 0), (time, until) => world.RunTo(world.Now + time, until), static action => action());
         scenario.Boot();
         return (world, scenario);
     }
@@ -231,8 +246,8 @@ public class RollingRestartTests
     private static void Move(SimulatedCluster world, ushort node) =>
         world.Hosts[0].SubmitOperatorCommand(new Operation.ResourceCommand(Name, ResourceAction.Move, new NodeId(node)));
 
-    private static void Wait(SimulatedCluster world) => world.RunTo(world.Now + (30 * Second), static () => false);
+    internal static void Wait(SimulatedCluster world) => world.RunTo(world.Now + (30 * Second), static () => false);
 
-    private static ResourceStatus GetStatus(SimulatedCluster world, string name) =>
+    internal static ResourceStatus GetStatus(SimulatedCluster world, string name) =>
         Assert.Single(world.Hosts[^1].Node?.Resources.Resources ?? [], each => each.Spec.Name == name);
 }

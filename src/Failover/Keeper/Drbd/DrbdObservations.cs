@@ -27,7 +27,7 @@ internal static class DrbdObservations
         return new CopyObservation(activity, IsUsable: state.IsUpToDate, Detail: detail)
         {
             Position = state.IsUpToDate ? new CopyLogPosition(0, 0, 1, state.IsPeerInSync)
-                : state.IsSyncTarget || state.Disks.Contains("Outdated") ? new CopyLogPosition(0, 0, 0, WasSecondary: true)
+                : state.IsSyncTarget || state.Disks.Contains("Outdated") ? new CopyLogPosition(0, 0, 0, IsTimelinePrefix: true)
                 : null,
             Progress = state is { IsSyncTarget: true, SizeKib: > 0 }
                 ? (byte)(100 - Math.Min(100, 100 * state.OutOfSyncKib / state.SizeKib))

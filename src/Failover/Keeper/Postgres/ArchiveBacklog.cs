@@ -1,13 +1,17 @@
 using System.Diagnostics.CodeAnalysis;
+using Membership.Keeper.Resources;
 using Membership.Linux;
 
 namespace Membership.Keeper.Postgres;
 
-/// <summary>Closes the gap that a promotion leaves in the WAL archive. Every file is archived from <c>pg_wal</c>.</summary>
+/// <summary>Closes the gap that a promotion leaves in the WAL archive, in the background. Nothing else waits for it.</summary>
 [SuppressMessage("Design", "CA1001", Justification = "The cancellation token source has no timer.")]
-internal sealed class ArchiveBacklog(PostgresParts parts)
+internal sealed class ArchiveBacklog(DataDirectory data, PostgresServer server, WalArchive archive, KeptWal kept, RunContext run)
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(5);
+
+    /// <summary>An archiver that finishes no file in this time does not delay a stop any longer.</summary>
+    private static readonly TimeSpan ArchiverPatience = TimeSpan.FromSeconds(10);
 
     private CancellationTokenSource _interrupt = new();
     private Task _work = Task.CompletedTask;
@@ -16,16 +20,15 @@ internal sealed class ArchiveBacklog(PostgresParts parts)
     /// <summary>Why segments are missing from the archive, or empty.</summary>
     public string Problem { get; private set; } = "";
 
-    private WalArchive Archive => parts.Archive;
-
     /// <summary>The former primary may never return with the segments that it had not archived.</summary>
     /// <param name="fork">The position at which the copy's own timeline begins.</param>
     public void OnPromoted(ulong fork) => _promotedAt = fork;
 
-    /// <summary>Continues in the background. The server must be on the current timeline, so that it replays no returned file.</summary>
-    public void Continue(bool isPrimary)
+    /// <summary>Continues the work of a primary, or of a standby that streams.</summary>
+    /// <param name="isCold">The standby may not be on the current timeline yet, and would then replay a returned file.</param>
+    public void Continue(bool isPrimary, bool isCold)
     {
-        if (_work.IsCompleted) _work = RunAsync(isPrimary ? FeedArchiverAsync : ArchiveKeptAsync, _interrupt.Token);
+        if (_work.IsCompleted) _work = RunAsync(isPrimary ? FeedArchiverAsync : token => ArchiveKeptAsync(isCold, token), _interrupt.Token);
     }
 
     /// <summary>Ends the work in progress, before the role or the data changes.</summary>
@@ -34,6 +37,18 @@ internal sealed class ArchiveBacklog(PostgresParts parts)
         await _interrupt.CancelAsync();
         await _work;
         _interrupt = new CancellationTokenSource();
+    }
+
+    /// <summary>Lets the archiver of a primary that has shut down finish, because the copy may not start again.</summary>
+    public async Task WaitWhileArchiverProgressesAsync(TimeSpan timeout)
+    {
+        var (began, before) = (run.Time.GetTimestamp(), int.MaxValue);
+        while (server.IsRunning && archive.ListReady().Count is var left && left < before)
+        {
+            var rest = timeout - run.Time.GetElapsedTime(began);
+            await server.WaitForExitAsync(rest < ArchiverPatience ? rest : ArchiverPatience, CancellationToken.None);
+            before = left;
+        }
     }
 
     private async Task RunAsync(Func<CancellationToken, Task> work, CancellationToken cancellationToken)
@@ -52,30 +67,30 @@ internal sealed class ArchiveBacklog(PostgresParts parts)
             Problem = $"the WAL archive lacks files from before a promotion: {e.Message}";
         }
 
-        await Task.Delay(Interval, parts.Run.Time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await Task.Delay(Interval, run.Time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     private async Task FeedArchiverAsync(CancellationToken cancellationToken)
     {
-        foreach (var name in parts.KeptWal.ListUnarchived())
+        foreach (var name in kept.ListUnarchived())
         {
-            parts.KeptWal.Return(name);
-            parts.KeptWal.Discard(name);
+            kept.Return(name);
+            kept.Discard(name);
         }
 
-        var timeline = parts.Data.Timeline;
-        var inherited = Archive.ListReady().FindAll(name => LogPositions.GetTimeline(name) < timeline);
+        var timeline = data.Timeline;
+        var inherited = archive.ListReady().FindAll(name => LogPositions.GetTimeline(name) < timeline);
         if (inherited.Count == 0 && _promotedAt is null) return;
-        if (await Archive.ReadRestoreCommandAsync(cancellationToken) is { } restore)
+        if (await archive.ReadRestoreCommandAsync(cancellationToken) is { } restore)
         {
             if (_promotedAt is { } fork) await MarkMissingAsync(restore, fork, cancellationToken);
 
             // The other copy may have archived a file meanwhile, and many commands refuse one that exists.
             foreach (var name in inherited)
             {
-                if (!await Archive.ContainsAsync(restore, name, cancellationToken)) break;
-                Archive.MarkDone(name);
-                WakeArchiver();
+                if (!await archive.ContainsAsync(restore, name, cancellationToken)) break;
+                archive.MarkDone(name);
+                server.Signal(ProcessCalls.SignalHangUp);
             }
         }
 
@@ -85,37 +100,42 @@ internal sealed class ArchiveBacklog(PostgresParts parts)
     /// <summary>Marks the received segments after the last one that the archive has. Only a restore can show which that is.</summary>
     private async Task MarkMissingAsync(string restore, ulong fork, CancellationToken cancellationToken)
     {
-        if (await parts.Programs.ReadSettingAsync("archive_mode", cancellationToken) == "off") return;
-        var bytes = parts.Data.SegmentBytes;
-        for (var end = fork - (fork % bytes); end >= bytes && parts.Data.FindSegment(end - 1) is { } name; end -= bytes)
+        if (await server.Programs.ReadSettingAsync("archive_mode", cancellationToken) == "off") return;
+        var bytes = data.SegmentBytes;
+        for (var end = fork - (fork % bytes); end >= bytes && data.FindSegment(end - 1) is { } name; end -= bytes)
         {
-            if (await Archive.ContainsAsync(restore, name, cancellationToken)) return;
-            Archive.MarkReady(name);
-            WakeArchiver();
+            if (await archive.ContainsAsync(restore, name, cancellationToken)) return;
+            archive.MarkReady(name);
+            server.Signal(ProcessCalls.SignalHangUp);
         }
     }
 
-    private void WakeArchiver() => parts.Server.Signal(ProcessCalls.SignalHangUp);
-
-    /// <summary>A standby has no archiver.</summary>
-    private async Task ArchiveKeptAsync(CancellationToken cancellationToken)
+    /// <summary>A standby has no archiver, and recycles what it has not archived as the primary.</summary>
+    private async Task ArchiveKeptAsync(bool isCold, CancellationToken cancellationToken)
     {
-        if (parts.KeptWal.ListUnarchived() is not [_, ..] names) return;
-        var restore = await Archive.ReadRestoreCommandAsync(cancellationToken);
-        foreach (var name in names)
+        var written = data.WrittenTimeline;
+        foreach (var name in archive.ListReady().Where(name => LogPositions.GetTimeline(name) <= written))
         {
-            parts.KeptWal.Return(name);
-            if (restore is null || !await Archive.ContainsAsync(restore, name, cancellationToken))
-            {
-                var command = await Archive.ReadArchiveCommandAsync(cancellationToken)
-                    ?? throw new ResourceException($"there is no archive_command; if that is intended, empty {parts.KeptWal.Unarchived}");
-                await Archive.StoreAsync(command, name, cancellationToken);
-            }
-
-            Archive.MarkDone(name);
-            parts.KeptWal.Discard(name);
+            cancellationToken.ThrowIfCancellationRequested();
+            kept.KeepUnarchived([name]);
         }
 
-        parts.Run.Log($"archived {names.Count} WAL files from before a promotion");
+        if (isCold || kept.ListUnarchived() is not [_, ..] names) return;
+        var restore = await archive.ReadRestoreCommandAsync(cancellationToken);
+        foreach (var name in names)
+        {
+            if (restore is null || !await archive.ContainsAsync(restore, name, cancellationToken))
+            {
+                var command = await archive.ReadArchiveCommandAsync(cancellationToken)
+                    ?? throw new ResourceException($"there is no archive_command; if that is intended, empty {kept.Unarchived}");
+                kept.Return(name);
+                await archive.StoreAsync(command, name, cancellationToken);
+                archive.MarkDone(name);
+            }
+
+            kept.Discard(name);
+        }
+
+        run.Log($"archived {names.Count} WAL files from before a promotion");
     }
 }

@@ -14,17 +14,25 @@ internal sealed class ArchiveCatchUp(DataDirectory data, WalArchive archive, Ups
 
     public bool HasBegun => _last.Attempts > 0;
 
+    public void Reset() => _last = default;
+
+    public ulong GetStart(string segment) => LogPositions.GetStart(segment, data.SegmentBytes);
+
+    /// <summary>Returns true if the primary no longer has a position.</summary>
+    public Task<bool> IsNeededAsync(ulong position, CancellationToken cancellationToken) =>
+        upstream.HasRemovedAsync(position, data.SegmentBytes, cancellationToken);
+
     /// <summary>Restores the next segments. Returns false if the archive cannot help.</summary>
     /// <param name="position">The position at which the standby waits.</param>
     /// <exception cref="ResourceException">The archive gave no answer, which is no reason for a full copy.</exception>
-    public async Task<bool> RestoreAsync(ulong position, UpstreamLog primary, CancellationToken cancellationToken)
+    public async Task<bool> RestoreAsync(ulong position, CancellationToken cancellationToken)
     {
         var attempt = _last.Position == position ? _last.Attempts + 1 : 1;
         if (attempt > AttemptsMax || await archive.ReadRestoreCommandAsync(cancellationToken) is not { } command) return false;
-        var (count, timelines) = (0, data.ListAncestry(primary.Timeline).ToList());
-        for (var next = position; await upstream.HasRemovedAsync(primary, next, cancellationToken); next += primary.SegmentBytes)
+        var count = 0;
+        for (var next = position; await IsNeededAsync(next, cancellationToken); next += data.SegmentBytes)
         {
-            var names = timelines.Select(timeline => LogPositions.GetSegment(timeline, next, primary.SegmentBytes));
+            var names = data.ListSegmentNames(upstream.History.Last.Id, next);
             if (count == SegmentsPerBatch || !await RestoreFirstAsync(command, names, cancellationToken)) break;
             count++;
         }

@@ -20,26 +20,29 @@ internal static class ClientSlots
     public static List<CopySlot> Parse(string[][] rows) =>
         [.. rows.Where(static row => row is ["slot", _, _]).Select(static row => new CopySlot(row[1], row[2] == "t"))];
 
-    /// <summary>Records the slots that the primary lacks, before a rewind or a full copy removes them.</summary>
-    public static async Task RecordLossAsync(PostgresParts parts, Upstream upstream, CancellationToken cancellationToken)
-    {
-        var own = parts.Files.List(parts.Data.GetPath("pg_replslot"))
-            .Where(static name => !name.StartsWith(ReplicationNames.Prefix, StringComparison.Ordinal)).ToList();
-        if (own.Count > 0 && own.Except(await upstream.ListSlotsAsync(cancellationToken)).ToList() is [_, ..] lost)
-            parts.KeptWal.KeepSlotNames(lost);
-    }
-
     /// <summary>Drops the slots of a former primary that its successor has taken over, because it copies them by those names.</summary>
-    public static async Task DropSupersededAsync(PostgresParts parts, Upstream upstream, CancellationToken cancellationToken)
+    /// <returns>False if that was not possible. The status reports the slots that stay behind.</returns>
+    public static async Task<bool> TryDropSupersededAsync(
+        DataDirectory data, PostgresServer server, Upstream upstream, Action<string> log, CancellationToken cancellationToken)
     {
-        if (parts.Data.MajorVersion < FirstSynchronizingVersion) return;
-        var taken = await upstream.ListSlotsAsync(cancellationToken);
         const string ListOwn = "select slot_name from pg_get_replication_slots() where failover and not active and not synced";
-        var own = await parts.Server.Connection.QueryAsync([ListOwn], cancellationToken);
-        foreach (var name in own.Select(static row => row[0]).Intersect(taken))
+        if (data.MajorVersion < FirstSynchronizingVersion) return true;
+        if (!server.IsReady) return false;
+        try
         {
-            await parts.Server.Connection.QueryAsync([$"select pg_drop_replication_slot('{name}')"], cancellationToken);
-            parts.Run.Log($"dropped the logical slot {name} from its time as the primary; the new primary's takes its place");
+            if (await server.Connection.QueryAsync([ListOwn], cancellationToken) is not [_, ..] own) return true;
+            foreach (var name in own.Select(static row => row[0]).Intersect(await upstream.ListSlotsAsync(cancellationToken)))
+            {
+                await server.Connection.QueryAsync([$"select pg_drop_replication_slot('{name}')"], cancellationToken);
+                log($"dropped the logical slot {name} from its time as the primary; the new primary's takes its place");
+            }
+
+            return true;
+        }
+        catch (ResourceException e)
+        {
+            log($"cannot drop the logical slots from its time as the primary: {e.Message}");
+            return false;
         }
     }
 }

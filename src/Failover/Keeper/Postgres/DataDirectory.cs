@@ -1,6 +1,8 @@
 using System.Buffers.Binary;
 using System.Globalization;
 using System.Text.Json;
+using Membership.KeeperContract;
+using Microsoft.Win32.SafeHandles;
 
 namespace Membership.Keeper.Postgres;
 
@@ -28,6 +30,8 @@ internal sealed class DataDirectory(string path, OwnedFiles files, ulong stateId
 
     public string Path => path;
 
+    public OwnedFiles Files => files;
+
     public bool IsEmpty => !files.List(path).Any(StorageArea.IsContent);
 
     public bool HasManagedFile => files.Exists(GetPath(ManagedFile));
@@ -37,9 +41,6 @@ internal sealed class DataDirectory(string path, OwnedFiles files, ulong stateId
 
     /// <summary>The major version as a number, or 0.</summary>
     public int MajorVersion => int.TryParse(Version, CultureInfo.InvariantCulture, out var version) ? version : 0;
-
-    /// <summary>The database was a standby when the keeper first saw it.</summary>
-    public bool WasSecondary => files.Read(GetPath(StandbySignal)) is { } text && text != SignalText;
 
     /// <summary>No cluster has opened the database, and a start as standby would empty its unlogged tables.</summary>
     public bool HasUnloggedTablesToLose =>
@@ -86,15 +87,32 @@ internal sealed class DataDirectory(string path, OwnedFiles files, ulong stateId
 
     public string GetPath(string name) => System.IO.Path.Join(path, name);
 
-    /// <summary>Returns a timeline and those of its ancestors that its history file names, newest first.</summary>
-    public IEnumerable<uint> ListAncestry(uint timeline) =>
-        (files.Read(GetPath($"pg_wal/{LogPositions.GetHistoryFile(timeline)}")) ?? "").Split('\n')
-        .Select(static line => (uint)LogPositions.Parse(line.Split('\t')[0])).Where(static each => each > 0).Append(timeline).Reverse();
+    /// <summary>Returns the history of a timeline, whose end is left at 0.</summary>
+    public WalHistory ReadHistory(uint timeline) =>
+        WalHistory.Parse(Database, (files.Read(GetHistoryPath(timeline)) ?? "").Split('\n'), timeline, end: 0);
+
+    public string GetHistoryPath(uint timeline) => GetPath($"pg_wal/{LogPositions.GetHistoryFile(timeline)}");
+
+    /// <summary>Returns the names that the segment with a position has on a timeline and on its ancestors, newest first.</summary>
+    public IEnumerable<string> ListSegmentNames(uint timeline, ulong position)
+    {
+        var bytes = SegmentBytes;
+        return ReadHistory(timeline).Timelines.Reverse().Select(each => LogPositions.GetSegment(each.Id, position, bytes));
+    }
 
     /// <summary>Returns the name of the segment that has a position of this data's history, or null if there is no such file.</summary>
-    public string? FindSegment(ulong position) => ListAncestry(Timeline)
-        .Select(timeline => LogPositions.GetSegment(timeline, position, SegmentBytes))
-        .FirstOrDefault(name => files.Exists(GetPath($"pg_wal/{name}")));
+    public string? FindSegment(ulong position) =>
+        ListSegmentNames(Timeline, position).FirstOrDefault(name => files.Exists(GetPath($"pg_wal/{name}")));
+
+    public SafeFileHandle OpenSegment(string name, FileAccess access = FileAccess.Read) =>
+        files.Run(() => File.OpenHandle(GetPath($"pg_wal/{name}"), access: access, share: FileShare.ReadWrite));
+
+    /// <summary>Describes the end of the WAL. Data without a marker is a prefix if it was a standby when the keeper first saw it.</summary>
+    public CopyLogPosition Describe(ulong end) => new(
+        Database, Timeline, end,
+        ReadMarker() is { } marker
+            ? marker is { Branch: not 0, IsPromoting: false }
+            : files.Read(GetPath(StandbySignal)) is { } text && text != SignalText);
 
     /// <summary>Returns the data directory at another path, with the same owner.</summary>
     public DataDirectory At(string otherPath) => new(otherPath, files, stateId);
@@ -122,6 +140,10 @@ internal sealed class DataDirectory(string path, OwnedFiles files, ulong stateId
         else files.Delete(GetPath(StateIdName));
     }
 
+    /// <summary>Assigns the data to a branch, under a new identity.</summary>
+    public void JoinBranch(uint node, ulong branch) =>
+        WriteMarker(new CopyMarker(node, Database, branch, CopyMarker.CreateIdentity(), ReadMarker() is { IsPromoting: true }));
+
     /// <summary>Gives the data a new identity if it was marked under another state directory. Returns true in that case.</summary>
     public bool RenewIdentityIfStateWasLost()
     {
@@ -138,6 +160,8 @@ internal sealed class DataDirectory(string path, OwnedFiles files, ulong stateId
     }
 
     public void RecordWrittenTimeline() => files.Write(GetPath(WrittenTimelineName), Timeline.ToString(CultureInfo.InvariantCulture));
+
+    public void ForgetWrittenTimeline() => files.Delete(GetPath(WrittenTimelineName));
 
     /// <summary>Removes what must not outlast a stopped server.</summary>
     /// <remarks>

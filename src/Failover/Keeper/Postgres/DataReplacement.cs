@@ -22,8 +22,9 @@ internal sealed class DataReplacement
     /// <summary>Creates the staging directories.</summary>
     /// <param name="tablespaces">The locations of the primary's tablespaces, by their ids.</param>
     /// <exception cref="ResourceException">The layout cannot be kept.</exception>
-    public DataReplacement(DataDirectory data, OwnedFiles files, Dictionary<string, string> tablespaces)
+    public DataReplacement(DataDirectory data, Dictionary<string, string> tablespaces)
     {
+        var files = data.Files;
         (_data, _files, _main) = (data, files, new StorageArea(files.FollowLink(data.Path) ?? data.Path, files));
         if (files.Exists(data.GetPath("lost+found")))
             throw new ResourceException($"{data.Path} contains lost+found, which PostgreSQL cannot copy. Use a directory below it");
@@ -45,11 +46,12 @@ internal sealed class DataReplacement
             : $"--tablespace-mapping={Escape(each.Value.Path)}={Escape(each.Value.Staging)}"),
     ];
 
-    public static bool HasReplacedData(DataDirectory data, OwnedFiles files) =>
-        new StorageArea(FileCalls.ResolvePath(data.Path) ?? data.Path, files).Has(ReplacedSuffix);
+    public static bool HasReplacedData(DataDirectory data) =>
+        new StorageArea(FileCalls.ResolvePath(data.Path) ?? data.Path, data.Files).Has(ReplacedSuffix);
 
-    public static void DiscardReplacedData(DataDirectory data, OwnedFiles files)
+    public static void DiscardReplacedData(DataDirectory data)
     {
+        var files = data.Files;
         var links = files.List(data.GetPath("pg_tblspc")).Select(static id => $"pg_tblspc/{id}").Append("pg_wal").Select(data.GetPath);
         foreach (var path in links.Append(data.Path).Select(FileCalls.ResolvePath).OfType<string>())
             new StorageArea(path, files).Discard(ReplacedSuffix);

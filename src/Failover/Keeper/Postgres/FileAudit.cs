@@ -3,7 +3,7 @@ using Membership.Linux;
 namespace Membership.Keeper.Postgres;
 
 /// <summary>Looks for permissions that a running server ignores, but that prevent its next start or a rewind.</summary>
-internal sealed class FileAudit(DataDirectory data, OwnedFiles files)
+internal sealed class FileAudit(DataDirectory data)
 {
     private const int OwnerWrite = 0b010_000_000, GroupRead = 0b100_000, GroupWrite = 0b010_000, GroupExecute = 0b001_000, Others = 0b111;
 
@@ -17,7 +17,7 @@ internal sealed class FileAudit(DataDirectory data, OwnedFiles files)
         // OwnedFiles lacks the supplementary groups, through which Debian's server reaches its key.
         if (keyFile.Length > 0 && !IsValidKey(FileStatus.Read(Path.Combine(data.Path, keyFile)), directory.Owner))
             return $"it would not start again, because the TLS key {keyFile} must be its own with mode 0600, or root's with 0640";
-        return files.Run(() => new DirectoryInfo(data.Path).GetFiles())
+        return data.Files.Run(() => new DirectoryInfo(data.Path).GetFiles())
             .Where(file => file.LinkTarget is null && FileStatus.Read(file.FullName) is { } status
                 && (status.Owner != directory.Owner || (status.Mode & OwnerWrite) == 0))
             .Select(static file => $"a rewind would fail, because the server cannot write {file.FullName}; move it out").FirstOrDefault();

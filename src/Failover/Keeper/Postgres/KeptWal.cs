@@ -3,8 +3,7 @@ using System.Globalization;
 namespace Membership.Keeper.Postgres;
 
 /// <summary>Saves the WAL that a rewind or a full copy would discard.</summary>
-internal sealed class KeptWal(
-    string copyName, DataDirectory data, OwnedFiles files, WalArchive archive, Action<string> log, TimeProvider time)
+internal sealed class KeptWal(string copyName, DataDirectory data, WalArchive archive, Action<string> log, TimeProvider time)
 {
     private const string UnarchivedName = "unarchived";
     private const string LostSlotsName = "lost-slots";
@@ -12,14 +11,14 @@ internal sealed class KeptWal(
     private const int RewindsKept = 3;
 
     /// <summary>It lies outside the data directory, because a rewind deletes there what the primary lacks.</summary>
-    private string Home => files.Exists(InAccountHome) ? InAccountHome : $"{data.Path}.membership-wal";
+    private string Home => data.Files.Exists(InAccountHome) ? InAccountHome : $"{data.Path}.membership-wal";
 
-    private string InAccountHome => Path.Join(files.Home, $"membership-wal-{copyName}");
+    private string InAccountHome => Path.Join(data.Files.Home, $"membership-wal-{copyName}");
 
     public string Unarchived => Path.Join(Home, UnarchivedName);
 
     /// <summary>Names the replication slots that a failover has removed, until the operator has taken note. Otherwise null.</summary>
-    public string? LostSlots => files.List(Path.Join(Home, LostSlotsName)) is [_, ..] names
+    public string? LostSlots => data.Files.List(Path.Join(Home, LostSlotsName)) is [_, ..] names
         ? $"a failover has removed the replication slots {string.Join(", ", names.Order(StringComparer.Ordinal))}; "
             + $"set their clients up again, and delete {Path.Join(Home, LostSlotsName)}"
         : null;
@@ -27,53 +26,59 @@ internal sealed class KeptWal(
     public void KeepSlotNames(List<string> names)
     {
         CreateDirectory(LostSlotsName);
-        foreach (var name in names) files.Write(Path.Join(Home, LostSlotsName, name), "");
+        foreach (var name in names) data.Files.Write(Path.Join(Home, LostSlotsName, name), "");
     }
 
     /// <summary>A standby archives nothing, so these segments would leave a gap in the archive.</summary>
-    public void KeepUnarchived() => Keep(archive.ListReady(), UnarchivedName);
+    public void KeepUnarchived(List<string> names)
+    {
+        Keep(names.FindAll(name => !data.Files.Exists(Path.Join(Unarchived, name))), UnarchivedName);
+        names.ForEach(archive.MarkDone);
+    }
 
     public List<string> ListUnarchived() =>
-        [.. files.List(Unarchived).Where(static name => !name.EndsWith(".new", StringComparison.Ordinal)).Order(StringComparer.Ordinal)];
+        [.. data.Files.List(Unarchived).Where(static name => Path.GetExtension(name) != ".new").Order(StringComparer.Ordinal)];
 
     /// <summary>Puts a kept file back into <c>pg_wal</c>, and marks it for archiving.</summary>
     public void Return(string name)
     {
-        if (!files.Exists(data.GetPath($"pg_wal/{name}"))) files.Copy(Path.Join(Unarchived, name), data.GetPath($"pg_wal/{name}"));
+        var target = data.GetPath($"pg_wal/{name}");
+        if (!data.Files.Exists(target)) data.Files.Copy(Path.Join(Unarchived, name), target);
         archive.MarkReady(name);
     }
 
-    public void Discard(string name) => files.Delete(Path.Join(Unarchived, name));
+    public void Discard(string name) => data.Files.Delete(Path.Join(Unarchived, name));
 
     /// <summary>Keeps the segments with the writes that the new primary lacks. No client was told that those were committed.</summary>
-    public void KeepDiverged(ulong fork, ulong end, ulong segmentBytes)
+    public void KeepDiverged(ulong fork, ulong end)
     {
         if (end <= fork) return;
+        var segmentBytes = data.SegmentBytes;
         var target = string.Create(CultureInfo.InvariantCulture, $"{RewoundPrefix}{time.GetUtcNow():yyyyMMdd-HHmmss}");
         var diverged = data.Segments
             .Where(name => LogPositions.GetStart(name, segmentBytes) is var at && at < end && at + segmentBytes > fork);
         Keep([.. diverged], target);
         log($"{end - fork} bytes of WAL that the primary does not have are kept in {Home}/{target}");
-        var earlier = files.List(Home).Where(static name => name.StartsWith(RewoundPrefix, StringComparison.Ordinal));
-        foreach (var name in earlier.Order(StringComparer.Ordinal).SkipLast(RewindsKept)) files.DeleteDirectory(Path.Join(Home, name));
+        var earlier = data.Files.List(Home).Where(static name => name.StartsWith(RewoundPrefix, StringComparison.Ordinal));
+        foreach (var name in earlier.Order(StringComparer.Ordinal).SkipLast(RewindsKept)) data.Files.DeleteDirectory(Path.Join(Home, name));
     }
 
     private void Keep(List<string> names, string target)
     {
         if (names.Count == 0) return;
         CreateDirectory(target);
-        foreach (var name in names) files.Copy(data.GetPath($"pg_wal/{name}"), Path.Join(Home, target, name));
+        foreach (var name in names) data.Files.Copy(data.GetPath($"pg_wal/{name}"), Path.Join(Home, target, name));
     }
 
     private void CreateDirectory(string target)
     {
         try
         {
-            files.CreateDirectory(Path.Join(Home, target));
+            data.Files.CreateDirectory(Path.Join(Home, target));
         }
         catch (UnauthorizedAccessException)
         {
-            files.CreateDirectory(Path.Join(InAccountHome, target));
+            data.Files.CreateDirectory(Path.Join(InAccountHome, target));
         }
     }
 }

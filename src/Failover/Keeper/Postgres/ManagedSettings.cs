@@ -7,8 +7,7 @@ using Membership.Linux;
 namespace Membership.Keeper.Postgres;
 
 /// <summary>Writes the keeper's settings to a file that <c>ALTER SYSTEM RESET ALL</c> does not touch and that no backup contains.</summary>
-internal sealed class ManagedSettings(
-    PostgresSettings settings, DataDirectory data, OwnedFiles files, PostgresServer server, ClusterParameters parameters)
+internal sealed class ManagedSettings(PostgresSettings settings, DataDirectory data, PostgresServer server, ClusterParameters parameters)
 {
     private const string Header = "# Written by membership-keeper, which undoes any change. Edit the included file instead.";
     private const string AutoFile = "postgresql.auto.conf";
@@ -25,6 +24,7 @@ internal sealed class ManagedSettings(
     private static readonly string[] SlotSynchronization = ["sync_replication_slots = on", "hot_standby_feedback = on"];
 
     private bool? _synchronizesSlots;   // null until this keeper has asked the server
+    private long? _keptWalMb;
     private string[]? _lines;   // null until this keeper has written them
     private IReadOnlyList<CopyReference>? _awaited;   // null unless the copy is an open primary
 
@@ -35,8 +35,14 @@ internal sealed class ManagedSettings(
         set => _synchronizesSlots = value;
     }
 
-    /// <summary>The default of <c>wal_keep_size</c>. Its limit is at most a quarter of the room, in steps that change rarely.</summary>
-    public long KeptWalMb => Math.Min(settings.MaxRetainedWalMb, 1L << BitOperations.Log2((data.WalCapacity >> 20) / 4));
+    /// <summary>The default of <c>wal_keep_size</c>: at most a quarter of the room that there was when the copy started.</summary>
+    public long KeptWalMb => _keptWalMb ??= Math.Min(settings.MaxRetainedWalMb, 1L << BitOperations.Log2((data.WalCapacity >> 20) / 4));
+
+    /// <summary>Why the files are not up to date, or empty.</summary>
+    public string Problem { get; private set; } = "";
+
+    /// <summary>A reload would put the wanted wait set into effect, because the file that overrides all others has it.</summary>
+    public bool HasWaitSet => ReadLines(AutoFile).LastOrDefault(static line => GetKey(line) == Keys[0]) == _lines?[0];
 
     /// <summary>Sets the wait set of a primary, which has no upstream.</summary>
     /// <param name="holdsCommits">No commit is acknowledged.</param>
@@ -54,7 +60,7 @@ internal sealed class ManagedSettings(
         // A password in the connection string would be logged at each reload.
         var password = SecretFile.Read(settings.SecretFile).Replace("\\", "\\\\", StringComparison.Ordinal)
             .Replace(":", "\\:", StringComparison.Ordinal);
-        files.Write(data.GetPath(PasswordFileName), OwnedFiles.Encode($"*:*:*:{settings.ReplicationUser}:{password}\n"));
+        data.Files.Write(data.GetPath(PasswordFileName), OwnedFiles.Encode($"*:*:*:{settings.ReplicationUser}:{password}\n"));
         var connection = string.Create(
             CultureInfo.InvariantCulture,
             $"host={string.Join(',', addresses)} port={settings.Port} user={settings.ReplicationUser} passfile={PasswordFileName} "
@@ -67,10 +73,23 @@ internal sealed class ManagedSettings(
         ReadLines(server.ReadsManagedFile ? DataDirectory.ManagedFile : AutoFile).LastOrDefault(static line => GetKey(line) == Keys[0])
             ?.Split('\'') is [_, var value, ..] ? value : null;
 
-    /// <summary>Brings the files up to date, or restores them if somebody has changed them. The server then reloads.</summary>
+    /// <summary>Brings the files up to date, or restores them if somebody has changed them. A failure is only a problem.</summary>
     public void Repair()
     {
-        if (WriteFiles()) server.Signal(ProcessCalls.SignalHangUp);
+        var hasChanged = false;
+        try
+        {
+            hasChanged = WriteOwnLines();
+            hasChanged |= WriteParameters();
+            if (_lines is not null) data.Files.Delete(data.GetPath(EarlierPasswordFile));
+            Problem = "";
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            Problem = $"its configuration files cannot be brought up to date: {e.Message}";
+        }
+
+        if (hasChanged) server.Signal(ProcessCalls.SignalHangUp);
     }
 
     private void WriteStandby(string connection, string slot)
@@ -83,24 +102,24 @@ internal sealed class ManagedSettings(
     {
         // A server that recovered from a crash by itself would reopen with whatever WAL it found.
         _lines = [.. Keys.Zip([standbyNames, connection, slot, "off"], FormatLine)];
-        WriteFiles();
-        files.Delete(data.GetPath(EarlierPasswordFile));
+        WriteOwnLines();
+        Repair();
 
         // Also if the files are unchanged: the previous keeper may have died between the two steps.
         server.Signal(ProcessCalls.SignalHangUp);
     }
 
     /// <summary>Returns true if a file has changed.</summary>
-    private bool WriteFiles()
+    private bool WriteOwnLines()
     {
         if (_lines is not { } lines) return false;
-        var hasChanged = WriteParameters() | files.Write(data.GetPath(DataDirectory.ManagedFile), Join(ListManagedLines(lines)));
 
         // The wait set is in both files, so that it also holds for a primary that somebody starts by hand.
         var (wanted, overridden) = server.ReadsManagedFile ? (lines[..1], parameters.Values) : (lines, null);
         var found = ReadLines(AutoFile)
             .ToLookup(line => Keys.Contains(GetKey(line)) || overridden?.GetValueOrDefault(GetKey(line)) is not null);
-        return hasChanged | (!found[true].SequenceEqual(wanted) && files.Write(data.GetPath(AutoFile), Join([.. found[false], .. wanted])));
+        return (!found[true].SequenceEqual(wanted) && WriteLines(AutoFile, [.. found[false], .. wanted]))
+            | WriteLines(DataDirectory.ManagedFile, ListManagedLines(lines));
     }
 
     private IEnumerable<string> ListManagedLines(string[] lines)
@@ -119,11 +138,11 @@ internal sealed class ManagedSettings(
     /// <summary>A parameter whose new value is refused keeps its line.</summary>
     private bool WriteParameters()
     {
-        if (parameters.Values is not { } values) return false;
+        if (_lines is null || parameters.Values is not { } values) return false;
         var lines = values.Select(each => each.Value is { } value
             ? FormatLine(each.Key, value)
             : ReadLines(DataDirectory.ParametersFile).LastOrDefault(line => GetKey(line) == each.Key));
-        return files.Write(data.GetPath(DataDirectory.ParametersFile), Join(lines.OfType<string>()));
+        return WriteLines(DataDirectory.ParametersFile, lines.OfType<string>());
     }
 
     private static string FormatLine(string key, string value) => $"{key} = {Quote(value)}";
@@ -131,9 +150,11 @@ internal sealed class ManagedSettings(
     private static string Quote(string value) => OwnedFiles.Encode(
         $"'{value.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("'", "''", StringComparison.Ordinal)}'");
 
-    private string[] ReadLines(string name) => (files.Read(data.GetPath(name)) ?? "").Split('\n', StringSplitOptions.RemoveEmptyEntries);
+    private string[] ReadLines(string name) =>
+        (data.Files.Read(data.GetPath(name)) ?? "").Split('\n', StringSplitOptions.RemoveEmptyEntries);
 
     private static string GetKey(string line) => line.TrimStart().Split('=', ' ', '\t')[0].ToLowerInvariant();
 
-    private static string Join(IEnumerable<string> lines) => string.Concat(lines.Select(static line => $"{line}\n"));
+    private bool WriteLines(string name, IEnumerable<string> lines) =>
+        data.Files.WriteEvenIfFull(data.GetPath(name), string.Concat(lines.Select(static line => $"{line}\n")));
 }

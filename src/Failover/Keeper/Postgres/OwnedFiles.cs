@@ -6,6 +6,8 @@ namespace Membership.Keeper.Postgres;
 /// <summary>Accesses files with the rights of the database's account, and makes each change durable.</summary>
 internal sealed class OwnedFiles(string user)
 {
+    private const int NoSpace = 28, QuotaExceeded = 122;
+
     private UserAccount Account =>
         field ??= Accounts.FindUser(user) ?? throw new ResourceException($"user {user} does not exist on this node");
 
@@ -50,6 +52,27 @@ internal sealed class OwnedFiles(string user)
             Mode = File.Exists(path) ? File.GetUnixFileMode(path) : AtomicFile.OwnerOnly,
         }.Write(Encoding.Latin1.GetBytes(content)));
         return true;
+    }
+
+    /// <summary>Like <see cref="Write"/>, but on a full disk the lines go into the blocks that the file has already.</summary>
+    public bool WriteEvenIfFull(string path, string lines)
+    {
+        try
+        {
+            return Write(path, lines);
+        }
+        catch (IOException e) when (e.HResult is NoSpace or QuotaExceeded && Exists(path))
+        {
+            using var file = Run(() => File.OpenHandle(path, access: FileAccess.Write, share: FileShare.ReadWrite));
+            var length = (int)RandomAccess.GetLength(file);
+
+            // Only this step can need more room, and it leaves the meaning as it is.
+            RandomAccess.Write(file, Encoding.Latin1.GetBytes(new string('\n', Math.Max(0, lines.Length - length))), length);
+            RandomAccess.Write(file, Encoding.Latin1.GetBytes(lines.PadRight(length, '\n')), 0);
+            RandomAccess.SetLength(file, lines.Length);
+            RandomAccess.FlushToDisk(file);
+            return true;
+        }
     }
 
     /// <summary>Returns the names in a directory, or none if it does not exist.</summary>

@@ -27,7 +27,7 @@ internal sealed class PeerAccess(PostgresSettings settings, OwnedFiles files, Po
     ];
 
     private readonly CancellationTokenSource _ended = new();
-    private Task _granting = Task.CompletedTask;
+    private Task _preparing = Task.CompletedTask;
     private (string Password, string Verifier)? _granted;
     private bool _hasCheckpoint;
     private bool _hasReloaded;
@@ -38,21 +38,29 @@ internal sealed class PeerAccess(PostgresSettings settings, OwnedFiles files, Po
     /// <summary>Compares the role, the rules and the slots with what the peers need, and repairs any difference.</summary>
     public async Task MaintainAsync(IReadOnlyList<ClusterNodeState> peers, CancellationToken cancellationToken)
     {
-        if (peers.Count == 0 || !_granting.IsCompleted) return;
+        if (peers.Count == 0 || !_preparing.IsCompleted) return;
         try
         {
             var rows = await server.Connection.QueryAsync([FormatReading(peers)], cancellationToken);
-            if (rows is not [[var verifier, var foreignVerifier, var hasSlots, var isOverLimit, var ssl, .. var path]]) return;
+            if (rows is not [[var hasRole, var verifier, var foreignVerifier, var hasSlots, var isOverLimit, var ssl, .. var path]]) return;
             if (isOverLimit == "t") await RenewOverlongSlotsAsync(cancellationToken);
             var password = SecretFile.Read(settings.SecretFile);
             if (foreignVerifier.Length > 0 && !ScramVerifier.Matches(foreignVerifier, password))
                 throw new ResourceException(
                     $"the role {settings.ReplicationUser} exists with another password, which its clients may need; "
                     + "name another user under replication, or give the role the password in secret_file");
-            var isGranted = hasSlots == "t" && _hasCheckpoint && _granted == (password, verifier);
-            if (!isGranted) _granting = GrantAsync(peers, password);
-            WriteAccessRules(string.Join('|', path), ssl == "on" ? "hostssl" : "host", peers);
-            if (isGranted) Problem = "";
+            var isPrepared = hasSlots == "t" && _hasCheckpoint;
+            if (!isPrepared) _preparing = PrepareAsync(peers);
+            try
+            {
+                WriteAccessRules(string.Join('|', path), ssl == "on" ? "hostssl" : "host", peers);
+            }
+            finally
+            {
+                if (_granted != (password, verifier)) await GrantAsync(hasRole == "t", password, cancellationToken);
+            }
+
+            if (isPrepared) Problem = "";
         }
         catch (Exception e) when (e is ResourceException or IOException or UnauthorizedAccessException)
         {
@@ -63,7 +71,7 @@ internal sealed class PeerAccess(PostgresSettings settings, OwnedFiles files, Po
     public async Task EndAsync()
     {
         await _ended.CancelAsync();
-        await _granting;
+        await _preparing;
     }
 
     private static string FormatSlots(IReadOnlyList<ClusterNodeState> peers) =>
@@ -76,7 +84,8 @@ internal sealed class PeerAccess(PostgresSettings settings, OwnedFiles files, Po
 
     /// <summary>A role that lacks the rights for a rewind has not been the cluster's so far.</summary>
     private string FormatReading(IReadOnlyList<ClusterNodeState> peers) => $"""
-        select (select rolpassword from pg_authid where rolname = '{settings.ReplicationUser}' and rolcanlogin and rolreplication),
+        select exists (select from pg_authid where rolname = '{settings.ReplicationUser}'),
+          (select rolpassword from pg_authid where rolname = '{settings.ReplicationUser}' and rolcanlogin and rolreplication),
           (select rolpassword from pg_authid where rolname = '{settings.ReplicationUser}' and oid not in
             (select grantee from pg_proc, aclexplode(proacl) where pg_proc.oid = '{RewindFunctions[0]}'::regprocedure)),
           (select names @> {FormatSlots(peers)} and unused <@ {FormatSlots(peers)}
@@ -92,29 +101,38 @@ internal sealed class PeerAccess(PostgresSettings settings, OwnedFiles files, Po
         + $"{FormatOverlongSlots()} and not active",
     ], cancellationToken);
 
-    /// <summary>Grants access to the other nodes that have a copy, and drops the slots of all others.</summary>
-    private async Task GrantAsync(IReadOnlyList<ClusterNodeState> peers, string password)
+    /// <summary>Uses the lasting connection, so that the verifier is in no command line, and plain SQL, which loads no library.</summary>
+    private async Task GrantAsync(bool hasRole, string password, CancellationToken cancellationToken)
+    {
+        var (role, verifier) = ($"\"{settings.ReplicationUser}\"", ScramVerifier.Create(password));
+        string[] transaction =
+        [
+            $"select {ServerConnection.CommitLocally}",
+            $"{(hasRole ? "alter" : "create")} role {role} login replication password '{verifier}'",
+            $"grant execute on function {string.Join(", ", RewindFunctions)} to {role}", $"grant connect on database postgres to {role}",
+        ];
+        await server.Connection.QueryAsync([string.Join(@" \; ", transaction)], cancellationToken);
+        _granted = (password, verifier);
+    }
+
+    /// <summary>Creates the slots of the other nodes that have a copy, and drops those of all others.</summary>
+    private async Task PrepareAsync(IReadOnlyList<ClusterNodeState> peers)
     {
         await Task.Yield();
-        var (role, slots) = (settings.ReplicationUser, FormatSlots(peers));
+        var slots = FormatSlots(peers);
         try
         {
-            var verifier = ScramVerifier.Create(password);
             await server.Connection.QuerySeparatelyAsync(
             [
                 $"select pg_drop_replication_slot(slot_name) {OwnSlots} and not active and slot_name <> all ({slots})",
                 $"select pg_create_physical_replication_slot(name, true) from unnest({slots}) name "
                 + "where name not in (select slot_name::text from pg_replication_slots)",
-                $"do $$ begin if to_regrole('\"{role}\"') is null then create role \"{role}\"; end if; end $$",
-                $"grant execute on function {string.Join(", ", RewindFunctions)} to \"{role}\"",
-                $"grant connect on database postgres to \"{role}\"",
-                $"do $$ begin execute format('alter role %I login replication password %L', '{role}', current_setting('membership.verifier')); end $$",
-            ], new() { ["PGOPTIONS"] = $"-c membership.verifier={verifier}" }, Timeout, _ended.Token);
+            ], [], Timeout, _ended.Token);
 
             // This writes the new timeline to the control file, where pg_rewind looks for it.
             if (!_hasCheckpoint)
                 await server.Connection.QuerySeparatelyAsync(["checkpoint"], [], System.Threading.Timeout.InfiniteTimeSpan, _ended.Token);
-            (_granted, _hasCheckpoint) = ((password, verifier), true);
+            _hasCheckpoint = true;
         }
         catch (OperationCanceledException)
         {

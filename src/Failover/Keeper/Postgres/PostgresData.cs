@@ -1,102 +1,105 @@
 using Membership.Keeper.Copies;
 using Membership.Keeper.Resources;
 using Membership.KeeperContract;
+using static Membership.Keeper.Postgres.PostgresState;
 
 namespace Membership.Keeper.Postgres;
 
 /// <summary>One node's copy of a <c>postgresql</c> resource. It starts as a standby that would acknowledge nothing.</summary>
-/// <exception cref="ResourceException">The settings are invalid.</exception>
-internal sealed class PostgresData(RunContext run, KeeperServices services) : IReplicatedData
+internal sealed class PostgresData : IReplicatedData
 {
-    /// <summary>No shutdown checkpoint is longer, even if it crosses into another segment. Nothing follows it.</summary>
-    private const int CheckpointBytesMax = 256;
-
     private static readonly TimeSpan SteadyInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan ChangingInterval = TimeSpan.FromMilliseconds(200);
 
-    private readonly PostgresParts _parts = new(run, services.Children);
-    private bool _isClaimed;   // by an operator, and not promoted since
-    private long? _archivingSince;   // a demoted server has shut down, except for its archiver
+    /// <summary>How long a former primary's archiver may keep it from becoming a standby.</summary>
+    private static readonly TimeSpan ArchiverGrace = TimeSpan.FromSeconds(3);
 
-    /// <summary>The end of a database that stays shut down until it is promoted, so that it keeps its unlogged tables.</summary>
-    private CopyLogPosition? _unopened;
+    private readonly RunContext _run;
+    private readonly KeeperServices _services;
+    private readonly PostgresSettings _settings;
+    private readonly DataDirectory _data;
+    private readonly PostgresPrograms _programs;
+    private readonly PostgresServer _server;
+    private readonly ClusterParameters _parameters;
+    private readonly ManagedSettings _managed;
+    private readonly WalArchive _archive;
+    private readonly KeptWal _kept;
+    private readonly ArchiveBacklog _backlog;
+    private readonly StandbyStarter _starter;
+    private readonly RecoveryMonitor _recovery;
+    private PostgresState _state = new Standby();
+    private (PostgresObserver Observer, ServerAudit Audit)? _watchers;   // they last until the server is stopped
+    private bool _isCatchingUp;
 
-    private DataDirectory Data => _parts.Data;
+    /// <exception cref="ResourceException">The settings are invalid.</exception>
+    public PostgresData(RunContext run, KeeperServices services)
+    {
+        (_run, _services, _settings) = (run, services, PostgresSettings.Parse(run.Record.Settings));
+        _data = new DataDirectory(_settings.Data, new OwnedFiles(_settings.User), _settings.StateId);
+        _programs = new PostgresPrograms(_settings, _data, run, services.Children);
+        _server = new PostgresServer(_settings, _data, _programs, run, services.Children, onStopped: () => _watchers = null);
+        _parameters = new ClusterParameters(_programs, run.Log, run.Time);
+        _managed = new ManagedSettings(_settings, _data, _server, _parameters);
+        _archive = new WalArchive(_data, _programs);
+        _kept = new KeptWal(run.Record.Name, _data, _archive, run.Log, run.Time);
+        _backlog = new ArchiveBacklog(_data, _server, _archive, _kept, run);
+        _starter = new StandbyStarter(_server, _managed, new StandbyLimits(_programs), run);
+        _recovery = new RecoveryMonitor(_data, _programs, _server, run.Time);
+    }
 
-    private PostgresServer Server => _parts.Server;
+    private (PostgresObserver Observer, ServerAudit Audit) Watchers => _watchers ??=
+        (new(_settings, _data, _server, _recovery, _run.Time), new(_settings, _data, _server.Connection, _managed, _run.Time));
 
-    private PostgresObserver Observer => _parts.Observer;
+    private PostgresObserver Observer => Watchers.Observer;
 
-    private TimeSpan StopTimeout => _parts.StopTimeout;
-
-    private PostgresPrimary? Primary { get; set; }
+    private bool IsCold => !(_state is Standby { CaughtUp: { } process } && process == _server.Process && _server.IsReady);
 
     public async Task StartAsync(CancellationToken cancellationToken)
     {
-        _ = _parts.Programs.Find("postgres");
-        _ = ScramVerifier.Create(Fencing.SecretFile.Read(_parts.Settings.SecretFile));
-        if (Server.Find())
+        _ = _programs.Find("postgres");
+        _ = ScramVerifier.Create(Fencing.SecretFile.Read(_settings.SecretFile));
+        if (_server.Find())
         {
-            run.Log("PostgreSQL was started outside the cluster, and is restarted as a standby");
-            await Server.StopAsync(StopTimeout);
+            _run.Log("PostgreSQL was started outside the cluster, and is restarted as a standby");
+            await _server.StopAsync();
         }
 
-        if (Data.RenewIdentityIfStateWasLost())
-            run.Log("the node has lost its state directory, so this data may be a restored backup; it no longer counts as in sync");
+        if (_data.RenewIdentityIfStateWasLost())
+            _run.Log("the node has lost its state directory, so this data may be a restored backup; it no longer counts as in sync");
         await FindUnopenedDataAsync(cancellationToken);
     }
 
     /// <summary>A rewind or a copy that the previous keeper began cannot be awaited, so it is killed.</summary>
     public async Task AdoptAsync(CancellationToken cancellationToken)
     {
-        if (Server.Find()) return;
-        await Server.StopAsync(TimeSpan.Zero);
+        if (_server.Find()) return;
+        await _server.StopAsync(TimeSpan.Zero);
         await FindUnopenedDataAsync(cancellationToken);
     }
 
     public async Task<CopyObservation> ObserveAsync(CancellationToken cancellationToken)
     {
-        if (Server.IsKilled) throw new ResourceException("PostgreSQL has been killed, because it hung, lost WAL or its lease expired");
-        if (_archivingSince is { } since && Server.IsRunning && run.Time.GetElapsedTime(since) < StopTimeout)
-            return Observer.Describe(CopyState.Idle, "the former primary is archiving its last WAL") with { IsUsable = true };
-        await EndArchivingAsync();
-        await NoticeExitAsync();
-        await _parts.Parameters.UpdateAsync(FindParameters(), cancellationToken);
-        if (Observer.ObserveFiles() is { } unusable && Primary is null)
-        {
-            if (Server.IsExpected) await Server.StopAsync(TimeSpan.Zero);
-            return unusable;
-        }
-
-        if (_unopened is { } end) return Observer.Describe(CopyState.Idle) with { IsUsable = true, Position = end };
-        if (Primary is null && await _parts.Starter.EnsureStartedAsync(cancellationToken) is { } failure) return failure;
-        var observation = await Observer.ObserveServerAsync(() => Primary ??= CreatePrimary(), cancellationToken);
-        if (observation is { Activity: CopyState.Primary or CopyState.Following, IsCold: false, DoCommitsWait: false })
-        {
-            await _parts.Audit.RunIfDueAsync(cancellationToken);
-            _parts.Backlog.Continue(isPrimary: Primary is not null);
-        }
-
-        if (Primary is null) _parts.Managed.Repair();
-        else observation = observation with { IsPreparing = Primary.Checkpoint.IsRunning, NeedsPreparation = !Primary.Checkpoint.IsFresh };
-        return AddProblems(observation);
+        var observation = AddState(await ExamineAsync(cancellationToken));
+        _isCatchingUp = observation is { Activity: CopyState.Following, IsCold: true, NeedsAttention: false };
+        return observation;
     }
 
     public async Task WaitForChangeAsync(CancellationToken cancellationToken)
     {
-        var isChanging = Observer.IsChanging || Primary is { Checkpoint.IsRunning: true };
-        var pause = Task.Delay(isChanging ? ChangingInterval : SteadyInterval, run.Time, cancellationToken);
-        await (Server.Exited.IsCompleted ? pause : await Task.WhenAny(pause, Server.Exited));
+        var isChanging = Observer.IsChanging || _isCatchingUp || _state is Primary { Work.Checkpoint.IsRunning: true };
+        var pause = Task.Delay(isChanging ? ChangingInterval : SteadyInterval, _run.Time, cancellationToken);
+        await (_server.Exited.IsCompleted ? pause : await Task.WhenAny(pause, _server.Exited));
     }
 
     public async Task ClaimAsync(KeeperCommand.OrderCopy order, CancellationToken cancellationToken)
     {
-        var replacement = Data.IsEmpty ? new DataReplacement(Data, _parts.Files, []) : null;
-        var target = replacement?.Staging ?? Data;
+        await EndArchivingAsync(cancellationToken);
+        var replacement = _data.IsEmpty ? new DataReplacement(_data, []) : null;
+        var target = replacement?.Staging ?? _data;
         if (replacement is not null)
         {
-            run.Log($"creating a database in {Data.Path}");
-            await _parts.Programs.RunAsync(
+            _run.Log($"creating a database in {_data.Path}");
+            await _programs.RunAsync(
                 "initdb",
                 ["-D", target.Path, "--data-checksums", "--encoding=UTF8", "--locale=C.UTF-8", "--auth-local=peer",
                     "--auth-host=scram-sha-256"],
@@ -104,141 +107,227 @@ internal sealed class PostgresData(RunContext run, KeeperServices services) : IR
         }
 
         if (target.Database == 0) throw new ResourceException($"{target.Path} is not a PostgreSQL data directory");
-        target.WriteMarker(new CopyMarker(
-            _parts.Settings.NodeId, target.Database, order.Branch, CopyMarker.CreateIdentity(),
-            target.ReadMarker() is { IsPromoting: true }));
-        replacement?.Commit(keepsForGood: false, run.Time.GetUtcNow());
-        _parts.Managed.Close();
-        _isClaimed = !order.IsContinuation;
+        target.JoinBranch(_settings.NodeId, order.Branch);
+        replacement?.Commit(keepsForGood: false, _run.Time.GetUtcNow());
+        _managed.Close();
+        _state = (_state is Standby standby ? standby with { IsClaimed = !order.IsContinuation } : _state) with { Divergence = null };
     }
 
     public async Task PromoteAsync(ulong identity, Action<CopyObservation> report, CancellationToken cancellationToken)
     {
-        if (Data.ReadMarker() is not { IsIncomplete: false } marker || (marker.Node, marker.Identity) != (_parts.Settings.NodeId, identity))
+        if (_data.ReadMarker() is not { IsIncomplete: false } marker || (marker.Node, marker.Identity) != (_settings.NodeId, identity))
             throw new ResourceException("the data is no longer the one that was in sync");
-        await EndArchivingAsync();
-        await _parts.Backlog.InterruptAsync();
-        var (promoter, isUnopened) = (new PostgresPromoter(_parts, report) { IsClaimed = _isClaimed }, _unopened is not null);
-        _unopened = null;
-        await (isUnopened ? promoter.OpenAsync(cancellationToken) : promoter.PromoteAsync(marker, cancellationToken));
+        await EndArchivingAsync(cancellationToken);
+        await _backlog.InterruptAsync();
+        var replay = CreateFinisher(wait =>
+            report(AddState(Observer.Describe(CopyState.Idle, $"being promoted: {wait}") with { IsUsable = true })));
+        var promoter = new PostgresPromoter(_data, _server, _managed, _archive, replay, () => IsCold, _run.Log);
+        if (_state is Unopened)
+        {
+            _state = new Standby();
+            await promoter.OpenAsync(cancellationToken);
+        }
+        else if (await promoter.PromoteAsync(marker, _state is Standby { IsClaimed: true }, cancellationToken) is { } fork)
+        {
+            _backlog.OnPromoted(fork);
+        }
+
         Observer.OnPromoted();
-        _isClaimed = false;
+        _ = BecomePrimary();
     }
 
     public async Task WaitForAsync(CopyWaitSet waitSet, CancellationToken cancellationToken)
     {
-        await (Primary ??= CreatePrimary()).WaitForAsync(waitSet, cancellationToken);
-        if (Data.ReadMarker() is { IsPromoting: true } marker) Data.WriteMarker(marker with { IsPromoting = false });
-        Data.RecordWrittenTimeline();
+        await BecomePrimary().WaitForAsync(waitSet, cancellationToken);
+        if (_data.ReadMarker() is { IsPromoting: true } marker) _data.WriteMarker(marker with { IsPromoting = false });
+        _data.RecordWrittenTimeline();
     }
 
-    public void Prepare() => Primary?.Checkpoint.Begin();
+    public void Prepare() => (_state as Primary)?.Work.Checkpoint.Begin();
 
     /// <summary>The server has to start again, and how far its WAL reaches is not known until then.</summary>
     public CopyObservation Withdraw(CopyObservation observation) =>
         new(CopyState.Idle, observation.Identity, observation.Branch, Connected: observation.Connected) { IsCold = true };
 
     public Task VerifyAsync(CopyWaitSet waitSet, CopyReference copy, CancellationToken cancellationToken) =>
-        (Primary ??= CreatePrimary()).VerifyAsync(waitSet, copy, cancellationToken);
+        BecomePrimary().VerifyAsync(waitSet, copy, cancellationToken);
 
-    public Task FollowAsync(
+    public async Task FollowAsync(
         CopyAction action, uint primary, ulong branch, Action<CopyObservation> report, CancellationToken cancellationToken)
     {
-        if (services.Node.Cluster.Nodes.FirstOrDefault(node => node.Id == primary)?.Addresses is not { Count: > 0 } addresses)
-            throw new ResourceException($"the address of node {run.GetNodeName(primary)} is not known");
-        if (_archivingSince is not null) throw new ResourceException("the former primary is archiving its last WAL");
-        (_unopened, _isClaimed) = (null, false);
-        return new PostgresFollower(_parts, new Upstream(_parts.Settings, addresses, _parts.Programs, run.Time), branch, report)
-            .FollowAsync(action, cancellationToken);
+        if (_services.Node.Cluster.Nodes.FirstOrDefault(node => node.Id == primary)?.Addresses is not { Count: > 0 } addresses)
+            throw new ResourceException($"the address of node {_run.GetNodeName(primary)} is not known");
+        if (_state is Unopened && action != CopyAction.Rebuild) Diverge("it is a database of its own, which no cluster has opened");
+        await EndArchivingAsync(cancellationToken);
+        await _backlog.InterruptAsync();
+        if (_state is Primary { Work: var work }) await work.EndAsync();
+        var standby = (_state as Standby ?? new()) with { IsClaimed = false };
+        _state = standby with { CannotConnect = true };
+        var upstream = await Upstream.ConnectAsync(_settings, addresses, _programs, _data.Timeline, _run.Time, cancellationToken);
+        _state = standby = standby with { CannotConnect = false, CatchUpGoal = upstream.History.Last.End };
+        if (action != CopyAction.Rebuild && Observer.ObserveFiles() is null)
+            _ = await _starter.EnsureStartedAsync(isPaused: false, cancellationToken);
+
+        var streaming = new StreamingStarter(
+            _server, _managed, _starter, _recovery, new ArchiveCatchUp(_data, _archive, upstream), upstream, _run.Time);
+        var rewriter = new DataRewriter(_settings, _data, _server, _archive, _kept, streaming, upstream, _run, (activity, progress) =>
+            report(AddState(Observer.Describe(CopyState.Copying, activity) with { Branch = branch, Progress = progress })));
+        var replay = CreateFinisher(wait => report(AddState(Observer.Describe(CopyState.Idle, wait))));
+        var follower = new PostgresFollower(_settings.NodeId, branch, _data, _server, _recovery, replay, rewriter, upstream, _run.Log);
+        var plan = await follower.PlanAsync(action, cancellationToken);
+        if (plan.Step == FollowStep.Stay) Diverge(plan.Reason);
+        _state = standby with { Divergence = null };
+        await follower.CarryOutAsync(plan, action, cancellationToken);
     }
 
     public Task DiscardReplacedAsync(CancellationToken cancellationToken) =>
-        Task.Run(() => DataReplacement.DiscardReplacedData(Data, _parts.Files), cancellationToken);
+        Task.Run(() => DataReplacement.DiscardReplacedData(_data), cancellationToken);
 
     /// <summary>PostgreSQL cannot be demoted, so it is shut down. The next observation starts it as a standby.</summary>
     public async Task DemoteAsync(TimeSpan timeout)
     {
-        if (Primary is { } primary) await primary.EndAsync();
-        var (wasPrimary, ownSenders) = (Primary is not null, Primary?.OwnSenders ?? []);
-        (Primary, Observer.IsCold) = (null, true);
+        var primary = (_state as Primary)?.Work;
+        if (primary is not null)
+        {
+            _state = new Standby();
+            await primary.EndAsync();
+        }
+
         if (Observer.HasGivenUp)
         {
             // A killed process acknowledges nothing, even if a hung disk keeps it from ending. The stop of the copy waits for that.
-            Server.Kill();
+            _server.Kill();
             return;
         }
 
-        // The next primary must not wait for a slow archive.
-        var began = run.Time.GetTimestamp();
-        if (wasPrimary && await Server.ShutDownExceptArchiverAsync(ownSenders, timeout)) _archivingSince = began;
-        else if (_archivingSince is null) await _parts.StopServerAsync(wasPrimary ? TimeSpan.Zero : timeout);
+        if (primary is not null && await _server.ShutDownExceptArchiverAsync(primary.OwnSenders, timeout))
+            _state = new Archiving(_run.Time.GetTimestamp());
+        await _backlog.InterruptAsync();
+        if (_state is not Archiving) await _server.StopAsync(primary is null ? timeout : TimeSpan.Zero);
         try
         {
-            if (wasPrimary && !Data.IsEmpty) Data.RequireStandby();
+            if (primary is not null && !_data.IsEmpty) _data.RequireStandby();
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            run.Log($"cannot mark the stopped primary as a standby, which its next start does: {e.Message}");
+            _run.Log($"cannot mark the stopped primary as a standby, which its next start does: {e.Message}");
         }
     }
 
     public async Task StopAsync(TimeSpan timeout)
     {
         await DemoteAsync(timeout);
-        await _parts.StopServerAsync(Observer.HasGivenUp ? TimeSpan.Zero : timeout);
-        Server.Log.Close();
+        if (_state is Archiving) await _backlog.WaitWhileArchiverProgressesAsync(timeout);
+        await _server.StopAsync(Observer.HasGivenUp || _state is Archiving ? TimeSpan.Zero : timeout);
+        _server.Log.Close();
     }
 
-    public void ForceStop() => Server.Kill();
+    public void ForceStop() => _server.Kill();
 
-    /// <summary>WAL that is not archived by now is archived before the rewind, or after the next promotion.</summary>
-    private async Task EndArchivingAsync()
+    private async Task<CopyObservation> ExamineAsync(CancellationToken cancellationToken)
     {
-        if (_archivingSince is null) return;
-        await _parts.StopServerAsync(TimeSpan.Zero);
-        _archivingSince = null;
+        if (_server.IsKilled)
+            throw new ResourceException("PostgreSQL has been killed, because it hung, lost WAL, ignored its wait set or its lease expired");
+        await EndArchivingAsync(cancellationToken);
+        await NoticeExitAsync();
+        await _parameters.UpdateAsync(
+            _services.Node.Cluster.Parameters?.GetValueOrDefault(CopyRegistry.GetResourceName(_run.Record.Name)), cancellationToken);
+        if (_state is not Primary && Observer.ObserveFiles() is { } unusable)
+        {
+            if (_server.IsExpected) await _server.StopAsync(TimeSpan.Zero);
+            return unusable;
+        }
+
+        if (_state is Unopened { End: var end }) return Observer.Describe(CopyState.Idle) with { IsUsable = true, Position = end };
+        var isPaused = Observer.Standby?.IsPaused == true;
+        if (_state is Standby && await _starter.EnsureStartedAsync(isPaused, cancellationToken) is var (state, error))
+            return Observer.Describe(state, error) with { NeedsAttention = true };
+        var observation = await Observer.ObserveServerAsync(BecomePrimary, cancellationToken);
+        if (_state is Standby standby && observation.Activity == CopyState.Following)
+            _state = standby with
+            {
+                CaughtUp = Observer.Standby?.Received >= standby.CatchUpGoal ? _server.Process : standby.CaughtUp,
+                CannotConnect = false,
+            };
+        if (observation is { Activity: CopyState.Primary or CopyState.Following, DoCommitsWait: false })
+        {
+            if (_state is Primary || !IsCold) await Watchers.Audit.RunIfDueAsync(cancellationToken);
+            _backlog.Continue(_state is Primary, IsCold);
+        }
+
+        if (_state is not Primary { Work.Checkpoint: var checkpoint }) _managed.Repair();
+        else observation = observation with { IsPreparing = checkpoint.IsRunning, NeedsPreparation = !checkpoint.IsFresh };
+        return AddProblems(observation);
     }
 
-    private IReadOnlyDictionary<string, string>? FindParameters() =>
-        services.Node.Cluster.Parameters?.GetValueOrDefault(CopyRegistry.GetResourceName(run.Record.Name));
+    private CopyObservation AddState(CopyObservation observation)
+    {
+        observation = observation with
+        {
+            IsCold = observation.Activity != CopyState.Primary && IsCold,
+            CannotConnect = _state is Standby { CannotConnect: true },
+        };
+        return _state.Divergence is { } reason && observation.Activity == CopyState.Idle
+            ? observation with { Activity = CopyState.Diverged, Detail = reason }
+            : observation;
+    }
 
     /// <summary>Adds the findings that do not come from the server.</summary>
     private CopyObservation AddProblems(CopyObservation observation)
     {
-        if (_parts.Parameters.Values is { Count: > 0 } && !Server.ReadsManagedFile)
-            observation = observation with { IsRestartPending = true };
-        string[] problems = [_parts.Parameters.Problem, _parts.Audit.Problem, _parts.Backlog.Problem, Server.Log.Problem];
-        return observation is { NeedsAttention: false, DoCommitsWait: false }
-            && Array.Find(problems, static each => each.Length > 0) is { } problem
-                ? observation with { NeedsAttention = true, Detail = problem }
-                : observation;
+        if (_parameters.Values is { Count: > 0 } && !_server.ReadsManagedFile) observation = observation with { IsRestartPending = true };
+        var problem = Array.Find(
+            [_parameters.Problem, Watchers.Audit.Problem, _managed.Problem, _kept.LostSlots, _backlog.Problem, _server.Log.Problem],
+            static each => each is [_, ..]);
+        return problem is not null && observation is { NeedsAttention: false, DoCommitsWait: false }
+            ? observation with { NeedsAttention = true, Detail = problem }
+            : observation;
+    }
+
+    /// <summary>The order fails, so that the comparison is repeated at growing intervals.</summary>
+    private void Diverge(string reason)
+    {
+        _state = _state with { Divergence = reason };
+        throw new ResourceException($"the data is left as it is: {reason}");
+    }
+
+    private async Task EndArchivingAsync(CancellationToken cancellationToken)
+    {
+        if (_state is not Archiving { Since: var since }) return;
+        await _server.EndArchiverAsync(ArchiverGrace - _run.Time.GetElapsedTime(since), cancellationToken);
+        _state = new Standby();
     }
 
     /// <summary>A server that does not start does not end the run, so that an operator can rebuild the copy.</summary>
     /// <exception cref="ResourceException">A server that had been working has exited.</exception>
     private async Task NoticeExitAsync()
     {
-        if (!Server.IsExpected || Server.IsRunning) return;
-        Observer.IsCold = true;
+        if (!_server.IsExpected || _server.IsRunning) return;
 
         // A primary that somebody else has restarted was not compared with the other copies. Only a hold leaves that to the operator.
-        if ((Primary is null || run.Hold.IsSet) && Server.Find()) return;
-        if (Primary is not null || Observer.HasAnswered) throw new ResourceException($"PostgreSQL has exited{Server.Log.ErrorSuffix}");
-        await _parts.StopServerAsync(TimeSpan.Zero);
-        _parts.Starter.OnFailed($"PostgreSQL does not start{Server.Log.ErrorSuffix}");
+        if ((_state is not Primary || _run.Hold.IsSet) && _server.Find()) return;
+        if (_state is Primary || Observer.HasAnswered) throw new ResourceException($"PostgreSQL has exited{_server.Log.ErrorSuffix}");
+        await _server.StopAsync(TimeSpan.Zero);
+        _starter.OnFailed($"PostgreSQL does not start{_server.Log.ErrorSuffix}");
     }
 
     private async Task FindUnopenedDataAsync(CancellationToken cancellationToken)
     {
-        if (Observer.ObserveFiles() is not null || !Data.HasUnloggedTablesToLose) return;
-        var control = await _parts.Programs.ReadControlFileAsync(cancellationToken);
-        if (control.GetValueOrDefault("Database cluster state") != "shut down") return;
-        var end = LogPositions.ParseLsn(control.GetValueOrDefault("Latest checkpoint location", "")) + CheckpointBytesMax;
-        _unopened = new CopyLogPosition(Data.Database, Data.Timeline, end, WasSecondary: false);
+        if (Observer.ObserveFiles() is null && _data.IsShutDown && _data.HasUnloggedTablesToLose
+            && await _recovery.FindEndAsync(cancellationToken) is { } end)
+            _state = new Unopened(_data.Describe(end));
     }
 
-    private PostgresPrimary CreatePrimary() => new(
-        _parts.Settings, Server, _parts.Managed, new PeerAccess(_parts.Settings, _parts.Files, Server, run.Log, run.Time),
-        () => CopyRegistry.ListPeers(services.Node.Cluster, run.Record.Name), () => services.Lease.Read().HasLease, run.Log,
-        run.GetNodeName, run.Time);
+    private ReplayFinisher CreateFinisher(Action<string> report) =>
+        new(_settings, new WalTail(_data), _server, _managed, _starter, _recovery, report, _run.Time);
+
+    private PostgresPrimary BecomePrimary()
+    {
+        if (_state is Primary { Work: var known }) return known;
+        var work = new PostgresPrimary(
+            _settings, _server, _managed, new PeerAccess(_settings, _data.Files, _server, _run.Log, _run.Time),
+            () => CopyRegistry.ListPeers(_services.Node.Cluster, _run.Record.Name), () => _services.Lease.Read().HasLease, _run);
+        _state = new Primary(work);
+        return work;
+    }
 }

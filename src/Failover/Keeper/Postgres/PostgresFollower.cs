@@ -1,187 +1,105 @@
-using System.Globalization;
-using System.Text.RegularExpressions;
 using Membership.KeeperContract;
 
 namespace Membership.Keeper.Postgres;
 
-/// <summary>Makes a copy stream from one primary: as it is, after a rewind, or after a full copy.</summary>
+/// <summary>Compares a copy's WAL with one primary's, and makes the copy stream: as it is, after a rewind, or after a full copy.</summary>
 /// <param name="branch">The primary's branch.</param>
-/// <param name="report">Reports the progress of a rewind or a full copy.</param>
-internal sealed partial class PostgresFollower(PostgresParts parts, Upstream upstream, ulong branch, Action<CopyObservation> report)
+internal sealed class PostgresFollower(
+    uint self, ulong branch, DataDirectory data, PostgresServer server, RecoveryMonitor recovery, ReplayFinisher replay,
+    DataRewriter rewriter, Upstream upstream, Action<string> log)
 {
-    private static readonly TimeSpan ShutdownTimeout = TimeSpan.FromMinutes(5);
+    private readonly WalTail _tail = new(data);
+    private StandbySnapshot? _standby;   // the reading on which the plan rests
 
-    private DataDirectory Data => parts.Data;
-
-    private PostgresServer Server => parts.Server;
-
-    private ReplayFinisher Replay => field ??= new(parts, wait => report(parts.Observer.Describe(CopyState.Idle, wait)));
-
-    public async Task FollowAsync(CopyAction action, CancellationToken cancellationToken)
+    /// <summary>Changes no data, except that a copy which has nothing that the primary lacks joins its branch.</summary>
+    public async Task<FollowPlan> PlanAsync(CopyAction action, CancellationToken cancellationToken)
     {
-        var marker = Data.ReadMarker();
-        if (action != CopyAction.Rebuild && !Data.IsEmpty && marker?.Branch != branch)
-            throw new ResourceException("the data belongs to another branch or database, and is left as it is");
-        var primary = await ConnectAsync(cancellationToken);
-        parts.Observer.CatchUpGoal = primary.Flushed;
-        var isOwn = action != CopyAction.Rebuild && marker?.Node == parts.Settings.NodeId;
-        if (isOwn && marker is { IsIncomplete: false, IsPromoting: false })
+        if (action == CopyAction.Rebuild || data.IsEmpty) return new(FollowStep.Copy);
+        var marker = data.ReadMarker();
+        var isOfBranch = marker?.Branch == branch;
+        var plan = marker is { IsIncomplete: true } ? new FollowPlan(FollowStep.Copy, "a rewind was interrupted")
+            : (marker?.Node ?? self) != self ? new FollowPlan(FollowStep.Copy, "the data was copied from another node")
+            : await CompareAsync(marker is { IsPromoting: true }, isOfBranch, cancellationToken);
+        if (isOfBranch || plan.Step == FollowStep.Stay) return plan;
+
+        // Outside one branch, equal timelines prove nothing: a database may have been copied, and started by hand.
+        if (_standby is null) return new(FollowStep.Stay, $"it cannot be compared with the primary: {plan.Reason}");
+        var isSame = await upstream.HasSameWalAsync(_tail.DigestBefore(_tail.FindEnd(_standby)), data.SegmentBytes, cancellationToken);
+        if (isSame is null) return new(FollowStep.Stay, "the primary no longer has the WAL with which to compare it");
+        if (isSame is false) return new(FollowStep.Stay, "it has other WAL than the primary on the same timeline");
+        log("the primary has all of this copy's WAL, so the copy joins its branch");
+        data.JoinBranch(self, branch);
+        return plan;
+    }
+
+    public async Task CarryOutAsync(FollowPlan plan, CopyAction action, CancellationToken cancellationToken)
+    {
+        var evidence = plan.Step == FollowStep.Stream ? await StreamAsync(plan.Fork, cancellationToken) : plan.Reason;
+        if (evidence is null) return;
+        if (action == CopyAction.Resume) throw new ResourceException($"cannot stream from the primary: {evidence}");
+        if (plan.Step == FollowStep.Rewind)
         {
-            if (!Server.IsRunning) throw new ResourceException($"PostgreSQL does not start{Server.Log.ErrorSuffix}");
-            var evidence = Data.Timeline == primary.Timeline ? await ResumeAsync(marker, cancellationToken)
-                : action == CopyAction.Follow ? await ChangeTimelineAsync(marker, primary, cancellationToken)
-                : "it is on another timeline";
+            var isEndRecorded = server.IsReady || (await recovery.ReadPositionsAsync(cancellationToken)).RecordedEnd > plan.Fork;
+            evidence = await rewriter.RewindAsync(plan.Fork, _standby?.Received ?? 0, isEndRecorded, cancellationToken);
             if (evidence is null) return;
-            if (action == CopyAction.Resume) throw new ResourceException($"cannot stream from the primary: {evidence}");
-
-            // A rewind also fails if the primary has gone, and then the data must stay.
-            await upstream.ReadLogAsync(cancellationToken);
-            parts.Run.Log($"a full copy is needed: {evidence}");
         }
 
-        if (action == CopyAction.Resume) throw new ResourceException($"cannot stream from the primary{Server.Log.ErrorSuffix}");
-        if (isOwn && Data.ReadMarker() is { IsIncomplete: false }) parts.KeptWal.KeepUnarchived();
-        if (isOwn) await ClientSlots.RecordLossAsync(parts, upstream, cancellationToken);
-        await CopyAsync(keepsOldData: action == CopyAction.Rebuild, cancellationToken);
+        await rewriter.CopyAsync(branch, evidence, isRebuild: action == CopyAction.Rebuild, cancellationToken);
     }
 
-    private async Task<UpstreamLog> ConnectAsync(CancellationToken cancellationToken)
+    private async Task<FollowPlan> CompareAsync(bool isPromoting, bool isOfBranch, CancellationToken cancellationToken)
     {
-        try
+        var history = data.ReadHistory(Math.Max(data.Timeline, data.WrittenTimeline));
+        var own = new OwnWal(history, isOfBranch, static _ => false) { IsPromoting = isPromoting };
+        if (history.FindCommon(upstream.History) is not var (mine, theirs)) return Decide(0);
+        if (!isPromoting && !server.IsRunning) throw new ResourceException($"PostgreSQL does not start{server.Log.ErrorSuffix}");
+        if (!isPromoting && isOfBranch && mine == history.Last && theirs == upstream.History.Last)
         {
-            var primary = await upstream.ReadLogAsync(cancellationToken);
-            parts.Observer.CannotConnect = false;
-            return primary;
+            // The copy may be streaming, so only a later reading of the primary shows that it is ahead.
+            var received = server.IsReady ? (await replay.ReadAsync(cancellationToken))?.Received ?? 0 : 0;
+            if (received > theirs.End) await upstream.RefreshAsync(cancellationToken);
+            if (received <= upstream.History.Last.End) return new(FollowStep.Stream);
+
+            // The histories no longer differ once the primary has passed that position, so the copy leaves the branch.
+            replay.Disconnect();
+            data.JoinBranch(self, branch: 0);
+            return Decide(received);
         }
-        catch (ResourceException)
-        {
-            parts.Observer.CannotConnect = true;
-            throw;
-        }
-    }
 
-    private Task<string?> StreamAsync(CopyMarker marker, CancellationToken cancellationToken) =>
-        new StreamingStarter(parts, upstream, wait => Report(wait, null)).RunAsync(marker, cancellationToken);
-
-    /// <summary>A copy that is ahead on the primary's own timeline may have acknowledged commits that the primary has lost.</summary>
-    private async Task<string?> ResumeAsync(CopyMarker marker, CancellationToken cancellationToken)
-    {
-        // The copy may be streaming, so only a later reading of the primary can show that.
-        if (!Server.IsReady || await Replay.ReadAsync(cancellationToken) is not { Received: var end } || end <= parts.Observer.CatchUpGoal
-            || end <= (await upstream.ReadLogAsync(cancellationToken)).Flushed)
-            return await StreamAsync(marker, cancellationToken);
-        parts.Managed.Close();
-        Data.WriteMarker(marker with { Branch = 0 });
-        throw new ResourceException($"its WAL reaches {LogPositions.Format(end)}, beyond the primary's, so only a rebuild overwrites it");
-    }
-
-    /// <summary>Returns null when the copy streams. Otherwise returns the evidence that it needs a full copy.</summary>
-    private async Task<string?> ChangeTimelineAsync(CopyMarker marker, UpstreamLog primary, CancellationToken cancellationToken)
-    {
-        if (await Replay.WaitUntilReadyAsync(cancellationToken) is { } failure) return failure;
-        var timeline = Math.Max(Data.Timeline, Data.WrittenTimeline);
-        var fork = await upstream.FindForkAsync(primary, timeline, cancellationToken);
+        var redo = (await recovery.ReadPositionsAsync(cancellationToken)).Redo;
+        own = own with { WasConfirmedAfter = fork => WasConfirmedAfter(fork, redo, cancellationToken) };
+        if (isPromoting) return Decide(await recovery.FindEndAsync(cancellationToken) ?? 0);
+        if (await replay.WaitUntilReadyAsync(cancellationToken) is { } failure)
+            return own.WasConfirmedAfter(theirs.End) ? Decide(ulong.MaxValue) : new(FollowStep.Copy, failure);
 
         // A standby that is known to end before the fork keeps serving its readers. pg_rewind would overlook WAL that is not replayed.
-        var isOpen = Server.IsReady;
-        var standby = isOpen ? await Replay.ReadAsync(cancellationToken) : null;
-        if (standby is not { HasRequestedWal: true } || !(standby.Received <= fork))
-            standby = await Replay.RunAsync(cancellationToken);
-        if (timeline == Data.WrittenTimeline && standby is { Replayed: var end } && (end < fork || parts.Tail.HasRecordsAfter(end)))
-            return "it has lost WAL that it wrote as the primary, so its files may have changes that no rewind would find";
-        await parts.Backlog.InterruptAsync();
-        parts.KeptWal.KeepUnarchived();
-        if (isOpen) await ClientSlots.DropSupersededAsync(parts, upstream, cancellationToken);
-        if (standby is { Replayed: var replayed } && replayed == fork && parts.Tail.FillsSegment(replayed))
-        {
-            // The server would ask for the rest of an incomplete record, in a segment that the new timeline has not reached.
-            await parts.StopServerAsync(ShutdownTimeout);
-            parts.Tail.EraseFrom(replayed);
-            standby = standby with { Received = replayed };
-        }
+        _standby = server.IsReady ? await replay.ReadAsync(cancellationToken) : null;
+        if (_standby?.HasRequestedWal != true || _standby.Received > theirs.End) _standby = await replay.RunAsync(cancellationToken);
+        if (_standby is null) return Decide(ulong.MaxValue);
+        if (history.Last.Id == data.WrittenTimeline) own = own with { IsWriter = true, HasGap = _tail.HasRecordsAfter(_standby.Replayed) };
+        return Decide(_tail.FindEnd(_standby));
 
-        if (standby?.Received <= fork)
-        {
-            var evidence = await StreamAsync(marker, cancellationToken);
-            if (evidence is null && !isOpen) await ClientSlots.DropSupersededAsync(parts, upstream, cancellationToken);
-            return evidence;
-        }
-
-        if (fork is { } at) parts.KeptWal.KeepDiverged(at, standby?.Received ?? 0, primary.SegmentBytes);
-
-        // Only a shutdown that needs no restartpoint writes the end of the replay to the control file, where pg_rewind looks for it.
-        if (isOpen) await Server.Connection.QuerySeparatelyAsync(["checkpoint"], [], ShutdownTimeout, cancellationToken);
-        else if (await parts.Closed.ReadRecordedEndAsync(cancellationToken) <= fork) return "a rewind would overlook the end of its WAL";
-        return await RewindAsync(marker, cancellationToken);
+        FollowPlan Decide(ulong end) => FollowRule.Decide(own with { History = history.EndingAt(end) }, upstream.History);
     }
 
-    private async Task<string?> RewindAsync(CopyMarker marker, CancellationToken cancellationToken)
+    private bool WasConfirmedAfter(ulong fork, ulong redo, CancellationToken cancellationToken) => !_tail.HasReplayedAll(
+        fork, WalScan.Run(data, data.FindSegment(fork) is null ? redo : fork, cancellationToken).Confirmed);
+
+    private async Task<string?> StreamAsync(ulong fork, CancellationToken cancellationToken)
     {
-        await ClientSlots.RecordLossAsync(parts, upstream, cancellationToken);
-        string[] restore = Data.MajorVersion >= 15 && await parts.Archive.ReadRestoreCommandAsync(cancellationToken) is not null
-            ? ["--restore-target-wal", $"--config-file={parts.Programs.ConfigurationFile}"]
-            : [];
-        await parts.StopServerAsync(ShutdownTimeout);
-        cancellationToken.ThrowIfCancellationRequested();
-        Data.PrepareForStart(asPrimary: false);
-        marker = marker with { Identity = CopyMarker.CreateIdentity(), IsIncomplete = true };
-        Data.WriteMarker(marker);
-        try
+        var hasSlotsToDrop = _standby is not null && !await TryDropSlotsAsync();
+        var isAtFork = upstream.History.Timelines.SkipLast(1).Any(each => each.End == fork);
+        if (isAtFork && _standby?.Replayed == fork && (_standby.Received > fork || _tail.FillsSegment(fork)))
         {
-            await RunWithProgressAsync(
-                "rewinding to the primary's timeline", "pg_rewind",
-                ["-D", Data.Path, "--source-server=dbname=postgres", "--progress", .. restore], cancellationToken);
-        }
-        catch (ResourceException e)
-        {
-            return $"the rewind has failed: {e.Message}";
+            // The server would ask for the rest of an incomplete record, which the new timeline does not have.
+            await server.StopAsync(DataRewriter.ShutdownTimeout);
+            _tail.EraseFrom(fork);
         }
 
-        // The rewind has brought the primary's marker, and its list of the files that it has to archive.
-        Data.WriteMarker(marker);
-        parts.Archive.ListReady().ForEach(parts.Archive.MarkDone);
-        var evidence = await StreamAsync(marker, cancellationToken);
-        if (evidence is null) Data.WriteMarker(marker with { IsIncomplete = false });
+        var evidence = await rewriter.StreamAsync(cancellationToken);
+        if (evidence is null && hasSlotsToDrop) _ = await TryDropSlotsAsync();
         return evidence;
+
+        Task<bool> TryDropSlotsAsync() => ClientSlots.TryDropSupersededAsync(data, server, upstream, log, cancellationToken);
     }
-
-    private async Task CopyAsync(bool keepsOldData, CancellationToken cancellationToken)
-    {
-        var (settings, tablespaces) = (parts.Settings, await upstream.ListTablespacesAsync(cancellationToken));
-        var replacement = new DataReplacement(Data, parts.Files, tablespaces);
-        await parts.StopServerAsync(ShutdownTimeout);
-        string[] rate = settings.MaxCopyRateKb > 0 ? [string.Create(CultureInfo.InvariantCulture, $"-r{settings.MaxCopyRateKb}k")] : [];
-        await RunWithProgressAsync(
-            "copying the primary's data", "pg_basebackup",
-            [
-                .. replacement.Arguments, .. rate, "--wal-method=stream", $"--slot={ReplicationNames.GetSlot(settings.NodeId)}",
-                "--checkpoint=fast", "--progress", "-w",
-            ],
-            cancellationToken);
-        var staging = replacement.Staging;
-        var marker = new CopyMarker(settings.NodeId, staging.Database, branch, CopyMarker.CreateIdentity());
-        staging.WriteMarker(marker);
-        staging.RequireStandby();
-        if (replacement.Commit(keepsOldData, parts.Run.Time.GetUtcNow()) is [_, ..] kept)
-            parts.Run.Log($"the earlier data is now in {string.Join(" and ", kept)}");
-        if (await StreamAsync(marker, cancellationToken) is { } evidence)
-            throw new ResourceException($"the new copy does not stream: {evidence}");
-    }
-
-    private Task<string> RunWithProgressAsync(string activity, string program, string[] arguments, CancellationToken cancellationToken)
-    {
-        parts.Run.Log(activity);
-        Report(activity, null);
-        return parts.Programs.RunAsync(program, arguments, upstream.Connection, Timeout.InfiniteTimeSpan, cancellationToken, output =>
-        {
-            if (Percentage().Matches(output) is [.., var last])
-                Report(activity, byte.Parse(last.Groups[1].Value, CultureInfo.InvariantCulture));
-        });
-    }
-
-    private void Report(string activity, byte? progress) =>
-        report(parts.Observer.Describe(CopyState.Copying, activity) with { Branch = branch, Progress = progress });
-
-    [GeneratedRegex(@"kB \((100|[0-9]{1,2})%\)")]
-    private static partial Regex Percentage();
 }

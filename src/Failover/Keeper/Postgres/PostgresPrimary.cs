@@ -1,3 +1,4 @@
+using Membership.Keeper.Resources;
 using Membership.KeeperContract;
 using Membership.Linux;
 
@@ -7,18 +8,18 @@ namespace Membership.Keeper.Postgres;
 /// <param name="getPeers">Returns the other nodes that have a copy.</param>
 internal sealed class PostgresPrimary(
     PostgresSettings settings, PostgresServer server, ManagedSettings managed, PeerAccess access,
-    Func<IReadOnlyList<ClusterNodeState>> getPeers, Func<bool> hasLease, Action<string> log, Func<uint, string> nameOf, TimeProvider time)
+    Func<IReadOnlyList<ClusterNodeState>> getPeers, Func<bool> hasLease, RunContext run)
 {
     private static readonly TimeSpan ReloadTimeout = TimeSpan.FromSeconds(5);
 
-    private readonly SenderMonitor _senders = new(TimeSpan.FromMilliseconds(settings.MaxStallMs), time);
-    private readonly CommitMonitor _commits = new(TimeSpan.FromMilliseconds(settings.MaxStallMs), nameOf, time);
-    private readonly ProofMonitor _proofs = new(log, nameOf, time);
-    private readonly ReplayMonitor _replay = new(settings.NodeId, time);
+    private readonly SenderMonitor _senders = new(TimeSpan.FromMilliseconds(settings.MaxStallMs), run.Time);
+    private readonly CommitMonitor _commits = new(TimeSpan.FromMilliseconds(settings.MaxStallMs), run.GetNodeName, run.Time);
+    private readonly ProofMonitor _proofs = new(run.Log, run.GetNodeName, run.Time);
+    private readonly ReplayMonitor _replay = new(settings.NodeId, run.Time);
     private CopyWaitSet? _waitSet;   // null until this keeper has set it
     private SenderSnapshot? _last;
 
-    public SwitchoverCheckpoint Checkpoint { get; } = new(server.Connection, log, time);
+    public SwitchoverCheckpoint Checkpoint { get; } = new(server.Connection, run.Log, run.Time);
 
     /// <inheritdoc cref="SenderSnapshot.Senders"/>
     public IReadOnlyList<int> OwnSenders => _last?.Senders ?? [];
@@ -33,10 +34,15 @@ internal sealed class PostgresPrimary(
         if (_waitSet is { } waitSet)
         {
             managed.Repair();
-            if (!IsInEffect(snapshot, waitSet)) server.Signal(ProcessCalls.SignalHangUp);
+            if (!IsInEffect(snapshot, waitSet))
+            {
+                if (!managed.HasWaitSet && managed.Problem.Length > 0) throw Kill($"ignores its wait set, and {managed.Problem}");
+                server.Signal(ProcessCalls.SignalHangUp);
+            }
+
             _commits.Observe(snapshot, waitSet);
             await access.MaintainAsync(getPeers(), cancellationToken);
-            if (_commits.IsCommitDue && await server.Connection.QueryAsync([CommitMonitor.Commit], cancellationToken) is [[_, _, var end]])
+            if (_commits.IsCommitDue && await server.Connection.QueryAsync([_commits.DueCommit], cancellationToken) is [[_, _, var end]])
                 _commits.OnCommitted(LogPositions.Parse(end));
         }
 
@@ -63,13 +69,7 @@ internal sealed class PostgresPrimary(
     public SenderSnapshot? Examine(string[][] rows)
     {
         var snapshot = SenderSnapshot.Parse(rows, getPeers());
-        if (snapshot?.Flushed < _last?.Flushed)
-        {
-            log("PostgreSQL was restarted outside the cluster and has lost WAL, so it is killed");
-            server.Kill();
-            throw new ResourceException("the primary has lost WAL");
-        }
-
+        if (snapshot?.Flushed < _last?.Flushed) throw Kill("was restarted outside the cluster and has lost WAL");
         _last = snapshot;
         if (snapshot is null || _waitSet is not { } waitSet) return snapshot;
         if (!IsInEffect(snapshot, waitSet)) _proofs.Doubt(waitSet.Copies, "synchronous_standby_names was changed outside the cluster");
@@ -89,19 +89,21 @@ internal sealed class PostgresPrimary(
     /// <summary>Holds commits for a moment, in order to run a <see cref="WaitSetProbe"/> for a copy.</summary>
     public async Task VerifyAsync(CopyWaitSet waitSet, CopyReference copy, CancellationToken cancellationToken)
     {
-        using var timeout = new CancellationTokenSource(TimeSpan.FromMilliseconds(settings.MaxStallMs), time);
+        using var timeout = new CancellationTokenSource(TimeSpan.FromMilliseconds(settings.MaxStallMs), run.Time);
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, timeout.Token);
-        var probe = new WaitSetProbe(server.Connection, ReadAsync, nameOf, time);
+        var probe = new WaitSetProbe(server.Connection, ReadAsync, run.GetNodeName, run.Time);
         try
         {
             await ReadAsync([], limit.Token);
             managed.SetWaitSet(waitSet, holdsCommits: true);
-            while (!await probe.RunAsync(waitSet, copy, limit.Token)) await Task.Delay(PostgresServer.PollInterval, time, limit.Token);
+            while (!await probe.RunAsync(waitSet, copy, limit.Token))
+                await Task.Delay(PostgresServer.PollInterval, run.Time, limit.Token);
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
             _senders.Penalize(copy.Node);
-            throw new ResourceException($"the copy on node {nameOf(copy.Node)} did not catch up within max_stall; it is tried again later");
+            throw new ResourceException(
+                $"the copy on node {run.GetNodeName(copy.Node)} did not catch up within max_stall; it is tried again later");
         }
         finally
         {
@@ -113,6 +115,13 @@ internal sealed class PostgresPrimary(
 
     /// <summary>Ends the work in the background.</summary>
     public Task EndAsync() => access.EndAsync();
+
+    private ResourceException Kill(string reason)
+    {
+        run.Log($"PostgreSQL is killed, because it {reason}");
+        server.Kill();
+        return new ResourceException($"the primary {reason}");
+    }
 
     private static bool IsInEffect(SenderSnapshot snapshot, CopyWaitSet waitSet) =>
         snapshot.StandbyNames == ReplicationNames.FormatWaitSet(waitSet)
@@ -142,12 +151,12 @@ internal sealed class PostgresPrimary(
         managed.SetWaitSet(waitSet);
 
         // A sender releases the commits that are waiting only when its secondary reports progress.
-        string[] statements = ["select 'names', current_setting('synchronous_standby_names')", CommitMonitor.Commit];
-        for (var began = time.GetTimestamp(); time.GetElapsedTime(began) < ReloadTimeout;)
+        string[] statements = ["select 'names', current_setting('synchronous_standby_names')", CommitMonitor.FormatCommit()];
+        for (var began = run.Time.GetTimestamp(); run.Time.GetElapsedTime(began) < ReloadTimeout;)
         {
             var rows = await server.Connection.QueryAsync(statements, cancellationToken);
             if (rows is [["names", var active], ..] && active == standbyNames) return;
-            await Task.Delay(PostgresServer.PollInterval, time, cancellationToken);
+            await Task.Delay(PostgresServer.PollInterval, run.Time, cancellationToken);
         }
 
         throw new ResourceException("PostgreSQL does not apply synchronous_standby_names; look for an error in its configuration files");

@@ -6,10 +6,9 @@ using Membership.Linux;
 namespace Membership.Keeper.Postgres;
 
 /// <summary>Finds PostgreSQL's programs, and runs them under the database's account in the copy's cgroup. Thread-safe.</summary>
-internal sealed class PostgresPrograms(
-    PostgresSettings settings, DataDirectory data, OwnedFiles files, RunContext run, ChildProcesses children)
+internal sealed class PostgresPrograms(PostgresSettings settings, DataDirectory data, RunContext run, ChildProcesses children)
 {
-    private const string DebianRoot = "/usr/lib/postgresql";
+    private const string DebianRoot = "/usr/lib/postgresql", OwnOomScore = "/proc/self/oom_score_adj";
 
     /// <summary>A shell uses higher exit codes for a command that it cannot run or that a signal has killed.</summary>
     private const int OrdinaryExitCodeMax = 125;
@@ -112,12 +111,14 @@ internal sealed class PostgresPrograms(
 
     /// <summary>Runs SQL statements, each in a transaction of its own, and returns the rows with their columns.</summary>
     /// <param name="connection">The libpq environment variables that select the server.</param>
+    /// <param name="target">A database, or a connection string.</param>
     /// <exception cref="ResourceException">The server cannot be reached, or a statement has failed.</exception>
     public async Task<string[][]> QueryAsync(
-        Dictionary<string, string> connection, IEnumerable<string> statements, TimeSpan timeout, CancellationToken cancellationToken)
+        Dictionary<string, string> connection, IEnumerable<string> statements, TimeSpan timeout, CancellationToken cancellationToken,
+        string target = "postgres")
     {
         var environment = AddSessionOptions(connection, "-c synchronous_commit=local");
-        string[] arguments = ["-XAtqw", "-v", "ON_ERROR_STOP=1", .. statements.SelectMany(static statement => new[] { "-c", statement })];
+        string[] arguments = ["-XAtqw", "-vON_ERROR_STOP=1", "-d", target, .. statements.SelectMany(static each => new[] { "-c", each })];
         var output = await RunAsync("psql", arguments, environment, timeout, cancellationToken);
         return [.. output.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(static line => line.Split('|'))];
     }
@@ -142,8 +143,10 @@ internal sealed class PostgresPrograms(
     private SpawnRequest CreateShellRequest(string script, string[] arguments)
     {
         var path = Path.Join(Path.GetDirectoryName(settings.MainFile), "environment");
-        var exports = DebianEnvironment.FormatExports(files.Run(() => File.Exists(path) ? File.ReadAllText(path) : ""));
-        return CreateRequest("postgres", [], new() { ["MEMBERSHIP_EXPORTS"] = exports }) with
+        var exports = DebianEnvironment.FormatExports(data.Files.Run(() => File.Exists(path) ? File.ReadAllText(path) : ""));
+
+        // The server's children give up its protection from the OOM killer.
+        return CreateRequest("postgres", [], new() { ["MEMBERSHIP_EXPORTS"] = exports, ["PG_OOM_ADJUST_FILE"] = OwnOomScore }) with
         {
             Command = _account.Wrap(["/bin/sh", "-c", $"eval \"$MEMBERSHIP_EXPORTS\"; unset MEMBERSHIP_EXPORTS; {script}", .. arguments]),
         };

@@ -6,8 +6,9 @@ using Membership.Linux;
 namespace Membership.Keeper.Postgres;
 
 /// <summary>The postmaster of one copy: starts it, signals it and stops it.</summary>
+/// <param name="onStopped">Called whenever the keeper has stopped it.</param>
 internal sealed class PostgresServer(
-    PostgresSettings settings, DataDirectory data, OwnedFiles files, PostgresPrograms programs, RunContext run, ChildProcesses children)
+    PostgresSettings settings, DataDirectory data, PostgresPrograms programs, RunContext run, ChildProcesses children, Action onStopped)
 {
     public static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(15);
 
@@ -24,25 +25,33 @@ internal sealed class PostgresServer(
 
     public ServerConnection Connection => field ??= new ServerConnection(settings.Port, GetSocketDirectory, programs, children, run.Time);
 
-    public ServerOutput Log { get; } = new(settings, files, run);
+    public ServerOutput Log { get; } = new(settings, data.Files, run);
+
+    public PostgresPrograms Programs => programs;
+
+    /// <summary>The postmaster that has been started or found, and has not been stopped. It may have exited by itself.</summary>
+    public ProcessKey? Process => _process;
 
     /// <summary>The <see cref="StandbyLimits"/> that are higher than the configuration files gave at the start.</summary>
     public IReadOnlyList<RaisedLimit> RaisedLimits { get; private set; } = [];
 
     /// <summary>The server reads <see cref="DataDirectory.ManagedFile"/>. One that an earlier release has started does not.</summary>
-    public bool ReadsManagedFile =>
-        !IsRunning || files.Read(data.GetPath("postmaster.opts"))?.Contains(DataDirectory.ManagedFile, StringComparison.Ordinal) == true;
+    public bool ReadsManagedFile => !IsRunning
+        || data.Files.Read(data.GetPath("postmaster.opts"))?.Contains(DataDirectory.ManagedFile, StringComparison.Ordinal) == true;
 
     /// <summary>Completes when a postmaster that this keeper has started exits.</summary>
     public Task Exited { get; private set; } = new TaskCompletionSource().Task;
 
-    /// <summary>A postmaster has been started or found, and has not been stopped. It may have exited by itself.</summary>
     public bool IsExpected => _process is not null;
 
     public bool IsRunning => _process is { } process && ProcessEntry.Read(process.Id) is { IsZombie: false } entry && entry.Key == process;
 
     /// <summary>The postmaster accepts connections, so its data is consistent.</summary>
     public bool IsReady => Status == "ready" && !(Connection.IsSilent && IsLoginLockedOut);
+
+    /// <summary>A package has replaced the program, so new sessions may load libraries that do not fit it.</summary>
+    public bool IsOutdated =>
+        FileCalls.ReadLink($"/proc/{Format(_process?.Id)}/exe")?.EndsWith(" (deleted)", StringComparison.Ordinal) == true;
 
     public bool IsKilled => _isKilled;
 
@@ -87,6 +96,8 @@ internal sealed class PostgresServer(
             (_process, Exited) = children.Start(request with { Output = pipe });
         }
 
+        ProtectFromOomKiller();
+
         // The postmaster enters its directory after it has set up its signals. An earlier reload would kill it.
         while (IsRunning && !WorksInDataDirectory(Format(_process?.Id))) await Task.Delay(PollInterval, run.Time, cancellationToken);
     }
@@ -127,6 +138,22 @@ internal sealed class PostgresServer(
         bool HasOnlyArchiver() => data.IsShutDown && ListChildren("archiver").Any() && !ListChildren("walsender").Any();
     }
 
+    public Task WaitForExitAsync(TimeSpan limit, CancellationToken cancellationToken) =>
+        run.Time.PollUntilAsync(() => !IsRunning, PollInterval, limit, cancellationToken);
+
+    /// <summary>Ends a server of which only the archiver is left. A running command is spared, so that it leaves no partial file.</summary>
+    public async Task EndArchiverAsync(TimeSpan grace, CancellationToken cancellationToken)
+    {
+        await WaitForExitAsync(grace, cancellationToken);
+        if (IsRunning) ProcessFamily.Signal([.. ListChildren("archiver").Select(static child => child.Key)], ProcessCalls.SignalKill);
+        await WaitForExitAsync(ForeignSenderWait, cancellationToken);
+        if (IsRunning) await StopAsync(TimeSpan.Zero);
+        else Forget();
+    }
+
+    /// <summary>Shuts the server down within the resource's <c>stop_timeout</c>.</summary>
+    public Task StopAsync() => StopAsync(TimeSpan.FromMilliseconds(run.Record.StopTimeoutMs));
+
     /// <summary>Shuts the server down, and kills what is left of it after the timeout.</summary>
     public async Task StopAsync(TimeSpan timeout)
     {
@@ -134,13 +161,13 @@ internal sealed class PostgresServer(
         Connection.Close();
         var family = new ProcessFamily(run.MarkerVariable, _process, _cgroup, run.Time);
         Signal(ProcessCalls.SignalInterrupt);
-        await run.Time.PollUntilAsync(() => !IsRunning, PollInterval, timeout, CancellationToken.None);
+        await WaitForExitAsync(timeout, CancellationToken.None);
 
         // Backends that outlive their postmaster could still commit.
         await new ProcessFamily(run.MarkerVariable, leader: null, _cgroup, run.Time)
             .TerminateAsync(sendSigterm: false, static () => true, static () => { });
         if (IsRunning) await family.TerminateAsync(sendSigterm: false, static () => true, static () => { });
-        (_process, Exited) = (null, new TaskCompletionSource().Task);
+        Forget();
     }
 
     /// <summary>Kills all processes, and refuses any further start. Thread-safe.</summary>
@@ -149,6 +176,25 @@ internal sealed class PostgresServer(
         lock (_gate) _isKilled = true;
         ProcessFamily.Signal(_cgroup?.ListProcessKeys() ?? [], ProcessCalls.SignalKill);
         Signal(ProcessCalls.SignalKill);
+    }
+
+    private void Forget()
+    {
+        (_process, Exited) = (null, new TaskCompletionSource().Task);
+        onStopped();
+    }
+
+    /// <summary>Sets the score that Debian's unit gives the postmaster.</summary>
+    private void ProtectFromOomKiller()
+    {
+        try
+        {
+            File.WriteAllText($"/proc/{Format(_process?.Id)}/oom_score_adj", "-900");
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            run.Log($"the postmaster is not protected from the OOM killer: {e.Message}");
+        }
     }
 
     private string GetSocketDirectory() =>
@@ -163,7 +209,7 @@ internal sealed class PostgresServer(
     {
         if (data.MajorVersion >= 15) return;
         var directory = await programs.ReadSettingAsync("stats_temp_directory", cancellationToken);
-        if (directory is ['/', ..]) files.CreateDirectory(directory);
+        if (directory is ['/', ..]) data.Files.CreateDirectory(directory);
     }
 
     /// <summary>Returns the server's processes of one kind, with the words in their titles.</summary>
@@ -201,7 +247,7 @@ internal sealed class PostgresServer(
         "recovery_target_xid=", "recovery_target_timeline=latest", "recovery_min_apply_delay=0",
     ];
 
-    private string[]? ReadLockFile() => files.Read(data.GetPath("postmaster.pid"))?.Split('\n');
+    private string[]? ReadLockFile() => data.Files.Read(data.GetPath("postmaster.pid"))?.Split('\n');
 
     private static string Format(long? number) => string.Create(CultureInfo.InvariantCulture, $"{number}");
 }

@@ -1,11 +1,12 @@
-using Membership.KeeperContract;
 using Membership.Linux;
 
 namespace Membership.Keeper.Postgres;
 
 /// <summary>Disconnects a standby and has it replay all of its WAL. Only then is it known how far its data reaches.</summary>
 /// <param name="report">Reports why that takes long.</param>
-internal sealed class ReplayFinisher(PostgresParts parts, Action<string> report)
+internal sealed class ReplayFinisher(
+    PostgresSettings settings, WalTail tail, PostgresServer server, ManagedSettings managed, StandbyStarter starter,
+    RecoveryMonitor recovery, Action<string> report, TimeProvider time)
 {
     /// <summary>Ends the queries that hold the replay up, which <c>max_standby_streaming_delay</c> may allow for ever.</summary>
     private const string EndQueries = """
@@ -18,21 +19,18 @@ internal sealed class ReplayFinisher(PostgresParts parts, Action<string> report)
 
     private static readonly TimeSpan ReportInterval = TimeSpan.FromSeconds(1);
 
-    private PostgresServer Server => parts.Server;
-
-    private TimeProvider Time => parts.Run.Time;
+    public void Disconnect() => managed.Close();
 
     /// <summary>Waits until the server accepts connections or has run out of WAL. Returns the evidence of damage, or null.</summary>
     public async Task<string?> WaitUntilReadyAsync(CancellationToken cancellationToken)
     {
-        for (var reportedAt = Time.GetTimestamp(); !Server.IsReady; await Server.PauseAsync(cancellationToken))
+        for (var reportedAt = time.GetTimestamp(); !server.IsReady; await server.PauseAsync(cancellationToken))
         {
-            if (Time.GetElapsedTime(reportedAt) < ReportInterval) continue;
-            var recovery = await parts.Observer.ObserveClosedAsync(cancellationToken);
-            if (recovery.IsUsable) break;
-            if (recovery.Activity == CopyState.Failed) return recovery.Detail;
-            report(recovery.Detail);
-            reportedAt = Time.GetTimestamp();
+            if (time.GetElapsedTime(reportedAt) < ReportInterval) continue;
+            var closed = await recovery.ObserveAsync(cancellationToken);
+            if (closed.AwaitedSegment is not null) return closed.End is null ? closed.Detail : null;
+            report(closed.Detail);
+            reportedAt = time.GetTimestamp();
         }
 
         return null;
@@ -41,26 +39,26 @@ internal sealed class ReplayFinisher(PostgresParts parts, Action<string> report)
     /// <summary>Returns the last reading, or null if the server is a primary.</summary>
     public async Task<StandbySnapshot?> RunAsync(CancellationToken cancellationToken)
     {
-        parts.Managed.Close();
+        Disconnect();
         var (received, wokenAt, wakeUps) = (0UL, 0UL, 0);
-        for (var reportedAt = Time.GetTimestamp(); ; await Server.PauseAsync(cancellationToken))
+        for (var reportedAt = time.GetTimestamp(); ; await server.PauseAsync(cancellationToken))
         {
-            if (Server is { IsRunning: true, IsReady: false, IsShuttingDown: false }
-                && await parts.Closed.FindEndAsync(cancellationToken) is { } end)
+            if (server is { IsRunning: true, IsReady: false, IsShuttingDown: false }
+                && await recovery.FindEndAsync(cancellationToken) is { } end)
                 return new(IsStreaming: false, IsWaitingForWal: true, end, Math.Max(received, end), IsPaused: false, IsHeldUp: false);
             if (await ReadAsync(cancellationToken) is not { } standby) return null;
             received = Math.Max(received, standby.Received);
             if (standby.Replayed != wokenAt) wakeUps = 0;
             if (!standby.HasReceiver && (standby.HasRequestedWal || standby.IsWaitingForWal)
-                && (wakeUps > WakeUpsMax || parts.Tail.HasReplayedAll(standby.Replayed, received)))
+                && (wakeUps > WakeUpsMax || tail.HasReplayedAll(standby.Replayed, received)))
                 return standby with { Received = received };
-            if (standby.IsHeldUp) await Server.Connection.QueryAsync([EndQueries], cancellationToken);
+            if (standby.IsHeldUp) await server.Connection.QueryAsync([EndQueries], cancellationToken);
             if (standby.IsPaused) await ResumeAsync(cancellationToken);
-            if (Time.GetElapsedTime(reportedAt) < ReportInterval) continue;
+            if (time.GetElapsedTime(reportedAt) < ReportInterval) continue;
             report($"{(received - standby.Replayed) >> 20} MiB of WAL are left to replay");
-            reportedAt = Time.GetTimestamp();
+            reportedAt = time.GetTimestamp();
             if (!standby.IsWaitingForWal) continue;
-            Server.Signal(ProcessCalls.SignalHangUp);
+            server.Signal(ProcessCalls.SignalHangUp);
             (wokenAt, wakeUps) = (standby.Replayed, wakeUps + 1);
         }
     }
@@ -68,13 +66,13 @@ internal sealed class ReplayFinisher(PostgresParts parts, Action<string> report)
     /// <summary>Returns null for a primary. A conflict with the replay may cancel the query, so it is repeated.</summary>
     public async Task<StandbySnapshot?> ReadAsync(CancellationToken cancellationToken)
     {
-        for (var began = Time.GetTimestamp(); ; await Server.PauseAsync(cancellationToken))
+        for (var began = time.GetTimestamp(); ; await server.PauseAsync(cancellationToken))
         {
             try
             {
-                return StandbySnapshot.Parse(await Server.Connection.QueryAsync([StandbySnapshot.Query], cancellationToken));
+                return StandbySnapshot.Parse(await server.Connection.QueryAsync([StandbySnapshot.Query], cancellationToken));
             }
-            catch (ResourceException e) when (Time.GetElapsedTime(began).TotalMilliseconds < parts.Settings.CheckTimeoutMs)
+            catch (ResourceException e) when (time.GetElapsedTime(began).TotalMilliseconds < settings.CheckTimeoutMs)
             {
                 report(e.Message);
             }
@@ -83,14 +81,8 @@ internal sealed class ReplayFinisher(PostgresParts parts, Action<string> report)
 
     private async Task ResumeAsync(CancellationToken cancellationToken)
     {
-        if (!await parts.Limits.AreExceededAsync(Server.Connection, cancellationToken))
-        {
-            await Server.Connection.QueryAsync(["select pg_wal_replay_resume()"], cancellationToken);
-            return;
-        }
-
-        await parts.StopServerAsync(parts.StopTimeout);
-        await Server.LaunchAsync(asPrimary: false, cancellationToken);
-        if (await WaitUntilReadyAsync(cancellationToken) is { } failure) throw new ResourceException(failure);
+        if (!await starter.RestartForLimitsAsync(isPaused: true, cancellationToken))
+            await server.Connection.QueryAsync(["select pg_wal_replay_resume()"], cancellationToken);
+        else if (await WaitUntilReadyAsync(cancellationToken) is { } failure) throw new ResourceException(failure);
     }
 }

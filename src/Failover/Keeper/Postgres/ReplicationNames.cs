@@ -9,7 +9,7 @@ internal static class ReplicationNames
     public const string Prefix = "membership_";
 
     /// <summary>A secondary that never connects. A primary that waits for it acknowledges nothing.</summary>
-    private const string Nobody = $"{Prefix}nobody";
+    public const string Nobody = $"{Prefix}nobody";
 
     /// <summary>The wait set of a primary that is not open yet.</summary>
     public static CopyWaitSet Closed { get; } = new([], MayAcknowledgeAlone: false);

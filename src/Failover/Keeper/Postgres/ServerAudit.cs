@@ -1,7 +1,8 @@
 namespace Membership.Keeper.Postgres;
 
 /// <summary>Looks for what would prevent a running server's next start, stop its writes, or void the promise about data.</summary>
-internal sealed class ServerAudit(PostgresParts parts)
+internal sealed class ServerAudit(
+    PostgresSettings settings, DataDirectory data, ServerConnection connection, ManagedSettings managed, TimeProvider time)
 {
     /// <summary>The size of a WAL segment. A file system refuses writes while it still counts some free blocks.</summary>
     private const long FreeBytesMin = 16 << 20;
@@ -28,7 +29,7 @@ internal sealed class ServerAudit(PostgresParts parts)
             from pg_db_role_setting, unnest(setconfig) setting
             where starts_with(setting, 'synchronous_commit=') and lower(split_part(setting, '=', 2)) not in {SafeLevels}
           union all select format('the password of the role %s has expired, so no copy can reconnect; change its VALID UNTIL', rolname)
-            from pg_authid where rolname = '{parts.Settings.ReplicationUser}' and rolvaliduntil < now()
+            from pg_authid where rolname = '{settings.ReplicationUser}' and rolvaliduntil < now()
         ) catalogs where not pg_is_in_recovery()
         """;
 
@@ -44,26 +45,26 @@ internal sealed class ServerAudit(PostgresParts parts)
 
     public async Task RunIfDueAsync(CancellationToken cancellationToken)
     {
-        if (_auditedAt is { } at && parts.Run.Time.GetElapsedTime(at) < Interval) return;
-        _auditedAt = parts.Run.Time.GetTimestamp();
+        if (_auditedAt is { } at && time.GetElapsedTime(at) < Interval) return;
+        _auditedAt = time.GetTimestamp();
         try
         {
-            var rows = await parts.Server.Connection.QueryAsync([Settings], cancellationToken);
+            var rows = await connection.QueryAsync([Settings], cancellationToken);
             if (rows is not [[var loadTime, var walLevel, var keptMb, var isOverridden, .. var keyFile]]) return;
-            parts.Managed.SynchronizesSlots = walLevel == "logical" && parts.Data.MajorVersion >= ClientSlots.FirstSynchronizingVersion;
+            managed.SynchronizesSlots = walLevel == "logical" && data.MajorVersion >= ClientSlots.FirstSynchronizingVersion;
             if (_login.Result.IsCompleted)
             {
                 _loginError = await _login.Result;
                 if (_loginError is not null || loadTime != _login.LoadTime) _login = (loadTime, TryLoginAsync());
             }
 
-            var finding = await parts.Server.Connection.QueryAsync([Findings], cancellationToken) is [var first, ..]
+            var finding = await connection.QueryAsync([Findings], cancellationToken) is [var first, ..]
                 ? string.Join('|', first)
-                : new FileAudit(parts.Data, parts.Files).Run(string.Join('|', keyFile));
-            var retention = isOverridden == "t" && (long)LogPositions.Parse(keptMb) < parts.Managed.KeptWalMb
+                : new FileAudit(data).Run(string.Join('|', keyFile));
+            var retention = isOverridden == "t" && (long)LogPositions.Parse(keptMb) < managed.KeptWalMb
                 ? "wal_keep_size is below max_retained_wal, so a failover may need a full copy; remove it, or set it under parameters"
                 : "";
-            Problem = FindFullDisk() ?? _loginError ?? finding ?? parts.KeptWal.LostSlots ?? retention;
+            Problem = FindFullDisk() ?? _loginError ?? finding ?? retention;
         }
         catch (Exception e) when (e is ResourceException or IOException or UnauthorizedAccessException)
         {
@@ -71,15 +72,12 @@ internal sealed class ServerAudit(PostgresParts parts)
         }
     }
 
-    /// <summary>Forgets the findings about a server that has been stopped.</summary>
-    public void OnStopped() => (_auditedAt, _login, _loginError, Problem) = (null, ("", Task.FromResult<string?>(null)), null, "");
-
     /// <summary>The lasting connection outlives a change of the access rules.</summary>
     private async Task<string?> TryLoginAsync()
     {
         try
         {
-            await parts.Server.Connection.QuerySeparatelyAsync(["select"], [], LoginTimeout, CancellationToken.None);
+            await connection.QuerySeparatelyAsync(["select"], [], LoginTimeout, CancellationToken.None);
             return null;
         }
         catch (Exception e) when (e is ResourceException or IOException or UnauthorizedAccessException)
@@ -88,8 +86,8 @@ internal sealed class ServerAudit(PostgresParts parts)
         }
     }
 
-    private string? FindFullDisk() => parts.Files.List(parts.Data.GetPath("pg_tblspc")).Select(static id => $"pg_tblspc/{id}")
-        .Concat(["base", "pg_wal"]).Select(parts.Data.GetPath)
-        .Where(path => parts.Files.Run(() => new DriveInfo(path).AvailableFreeSpace) < FreeBytesMin)
+    private string? FindFullDisk() => data.Files.List(data.GetPath("pg_tblspc")).Select(static id => $"pg_tblspc/{id}")
+        .Concat(["base", "pg_wal"]).Select(data.GetPath)
+        .Where(path => data.Files.Run(() => new DriveInfo(path).AvailableFreeSpace) < FreeBytesMin)
         .Select(static path => $"the file system of {path} is full").FirstOrDefault();
 }

@@ -11,6 +11,9 @@ namespace Membership.Keeper.Postgres;
 internal sealed class ServerConnection(
     int port, Func<string> getSocketDirectory, PostgresPrograms programs, ChildProcesses children, TimeProvider time)
 {
+    /// <summary>An expression that keeps its transaction from waiting for secondaries.</summary>
+    public const string CommitLocally = "set_config('synchronous_commit', 'local', true)";
+
     private static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>The request for TLS, which a server answers with one byte before any authentication, and without a log line.</summary>
@@ -22,7 +25,7 @@ internal sealed class ServerConnection(
     /// <summary>The last query got no answer in time. An error is an answer.</summary>
     public bool IsSilent => _timeouts > 0;
 
-    /// <summary>Runs statements over the lasting connection. Their commits wait for no secondary. Not thread-safe.</summary>
+    /// <summary>Runs statements over the lasting connection. Not thread-safe.</summary>
     /// <exception cref="ResourceException">The server cannot be reached or does not answer, or a statement has failed.</exception>
     public async Task<string[][]> QueryAsync(IEnumerable<string> statements, CancellationToken cancellationToken)
     {

@@ -3,16 +3,21 @@ using Membership.Keeper.Fencing;
 
 namespace Membership.Keeper.Postgres;
 
-/// <summary>The WAL that a primary has.</summary>
-internal sealed record UpstreamLog(uint Timeline, ulong Flushed, ulong SegmentBytes);
-
-/// <summary>The primary, as a copy on another node sees it through the replication role.</summary>
+/// <summary>The primary, as a copy on another node sees it. It is asked over replication connections, which no client can use up.</summary>
 internal sealed class Upstream(PostgresSettings settings, IReadOnlyList<string> addresses, PostgresPrograms programs, TimeProvider time)
 {
+    private const string Commands = "replication=true", Sql = "replication=database", Ordinary = "postgres";
+
     private static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
 
+    /// <summary>How long commits wait for a rewind that gets no connection. Those commits may never release theirs.</summary>
+    private static readonly TimeSpan SessionWait = TimeSpan.FromSeconds(30);
+
     public IReadOnlyList<string> Addresses => addresses;
+
+    /// <summary>The primary's WAL, up to what it had flushed when it was last asked.</summary>
+    public WalHistory History { get; private set; } = new(0, []);
 
     /// <summary>The libpq environment variables that select the primary.</summary>
     public Dictionary<string, string> Connection => field ??= new()
@@ -25,64 +30,104 @@ internal sealed class Upstream(PostgresSettings settings, IReadOnlyList<string> 
         ["PGAPPNAME"] = "membership-keeper",
     };
 
-    /// <summary>Waits until the primary has this copy's slot and a checkpoint on its timeline.</summary>
+    /// <param name="ownTimeline">A copy on the primary's timeline can stream even if the primary has lost its history file.</param>
     /// <exception cref="ResourceException">The primary cannot be reached.</exception>
-    public async Task<UpstreamLog> ReadLogAsync(CancellationToken cancellationToken)
+    public static async Task<Upstream> ConnectAsync(
+        PostgresSettings settings, IReadOnlyList<string> addresses, PostgresPrograms programs, uint ownTimeline, TimeProvider time,
+        CancellationToken cancellationToken)
     {
-        var query = $"""
-            select pg_walfile_name(pg_current_wal_lsn()), timeline_id, pg_current_wal_flush_lsn() - '0/0',
-              pg_size_bytes(current_setting('wal_segment_size'))
-            from pg_control_checkpoint()
-            where exists (select from pg_replication_slots where slot_name = '{ReplicationNames.GetSlot(settings.NodeId)}')
-            """;
-        while (true)
+        var upstream = new Upstream(settings, addresses, programs, time);
+        var (database, timeline, end) = await upstream.IdentifyAsync(cancellationToken);
+        string[][] lines = [];
+        try
         {
-            if (await QueryAsync(query, cancellationToken) is [[var current, var checkpointed, var flushed, var size]]
-                && LogPositions.GetTimeline(current) is var timeline && timeline == LogPositions.Parse(checkpointed))
-                return new UpstreamLog(timeline, LogPositions.Parse(flushed), LogPositions.Parse(size));
-            await Task.Delay(PollInterval, time, cancellationToken);
+            if (timeline > 1) lines = await upstream.QueryAsync(Commands, [$"TIMELINE_HISTORY {timeline}"], cancellationToken);
         }
+        catch (ResourceException e) when (timeline == ownTimeline && e.Message.Contains("could not open file", StringComparison.Ordinal))
+        {
+            // The timelines are then compared by their numbers.
+        }
+
+        upstream.History = WalHistory.Parse(database, lines.Select(static (row, index) => row[index == 0 ? 1 : 0]), timeline, end);
+        return upstream;
     }
 
-    /// <summary>Returns the position at which the primary's history leaves a timeline, or null if it never was on it.</summary>
-    public async Task<ulong?> FindForkAsync(UpstreamLog log, uint timeline, CancellationToken cancellationToken) =>
-        (await ReadForksAsync(log, cancellationToken)).Where(each => each.Timeline == timeline)
-        .Select(static each => (ulong?)each.End).FirstOrDefault();
+    /// <summary>Reads the end of the WAL again.</summary>
+    public async Task RefreshAsync(CancellationToken cancellationToken) =>
+        History = await IdentifyAsync(cancellationToken) is var (_, timeline, end) && timeline == History.Last.Id
+            ? History.EndingAt(end)
+            : throw new ResourceException("the primary has been promoted again");
+
+    /// <summary>Waits until the primary has this copy's slot, and the checkpoint on its timeline that a rewind needs.</summary>
+    public async Task WaitUntilOpenAsync(CancellationToken cancellationToken)
+    {
+        var query = $"""
+            select timeline_id from pg_control_checkpoint()
+            where exists (select from pg_replication_slots where slot_name = '{ReplicationNames.GetSlot(settings.NodeId)}')
+            """;
+        while (await QueryAsync(Sql, [query], cancellationToken) is not [[var timeline]] || LogPositions.Parse(timeline) < History.Last.Id)
+            await Task.Delay(PollInterval, time, cancellationToken);
+        await RefreshAsync(cancellationToken);
+    }
+
+    /// <summary>Returns true if the primary admits an ordinary session, and false if it does not while its commits wait.</summary>
+    /// <exception cref="ResourceException">It admits none now, but serves without this copy.</exception>
+    public async Task<bool> WaitForSessionAsync(Action<string> report, CancellationToken cancellationToken)
+    {
+        for (var began = time.GetTimestamp(); time.GetElapsedTime(began) < SessionWait;)
+        {
+            try
+            {
+                await QueryAsync(Ordinary, ["select"], cancellationToken);
+                return true;
+            }
+            catch (ResourceException e)
+            {
+                var wait = $"its rewind needs one of the primary's max_connections: {e.Message}";
+                if (await QueryAsync(Commands, ["SHOW synchronous_standby_names"], cancellationToken) is not [[var names]]
+                    || !names.Contains(ReplicationNames.Nobody, StringComparison.Ordinal))
+                    throw new ResourceException(wait);
+                report(wait);
+                await Task.Delay(PollInterval, time, cancellationToken);
+            }
+        }
+
+        return false;
+    }
 
     /// <summary>Returns true if the primary has removed the segment with a position. It may still have older ones.</summary>
-    public async Task<bool> HasRemovedAsync(UpstreamLog log, ulong position, CancellationToken cancellationToken)
-    {
-        if (position >= log.Flushed) return false;
+    public async Task<bool> HasRemovedAsync(ulong position, ulong segmentBytes, CancellationToken cancellationToken) =>
+        position < History.Last.End && await QueryAsync(
+            Sql, [$"select (pg_stat_file('pg_wal/{History.GetSegment(position, segmentBytes)}', true)).size is null"], cancellationToken)
+            is [["t"]];
 
-        // The segment in which a timeline ends belongs to the next one.
-        var timeline = (await ReadForksAsync(log, cancellationToken))
-            .Where(each => each.End / log.SegmentBytes > position / log.SegmentBytes)
-            .Select(static each => each.Timeline).FirstOrDefault(log.Timeline);
-        var name = LogPositions.GetSegment(timeline, position, log.SegmentBytes);
-        return await QueryAsync($"select (pg_stat_file('pg_wal/{name}', true)).size is null", cancellationToken) is [["t"]];
+    /// <summary>Returns whether the primary has these bytes in its WAL, or null if it has removed their segment.</summary>
+    public async Task<bool?> HasSameWalAsync(WalDigest own, ulong segmentBytes, CancellationToken cancellationToken)
+    {
+        var range = $"'pg_wal/{History.GetSegment(own.Start, segmentBytes)}', {own.Start % segmentBytes}, {own.Length}";
+        var query = $"select sha256(pg_read_binary_file({range}, true)) = decode('{own.Sha256}', 'hex')";
+        return await QueryAsync(Sql, [query], cancellationToken) is [[var isSame]] ? isSame == "t" : null;
     }
 
     /// <summary>Returns the locations of the tablespaces outside the data directory, by their ids.</summary>
     public async Task<Dictionary<string, string>> ListTablespacesAsync(CancellationToken cancellationToken) =>
-        (await QueryAsync("select oid, pg_tablespace_location(oid) from pg_tablespace", cancellationToken))
+        (await QueryAsync(Sql, ["select oid, pg_tablespace_location(oid) from pg_tablespace"], cancellationToken))
         .Where(static row => row is [_, ['/', ..], ..]).ToDictionary(static row => row[0], static row => string.Join('|', row[1..]));
 
     public async Task<IEnumerable<string>> ListSlotsAsync(CancellationToken cancellationToken) =>
-        (await QueryAsync("select slot_name from pg_replication_slots", cancellationToken)).Select(static row => row[0]);
+        (await QueryAsync(Sql, ["select slot_name from pg_replication_slots"], cancellationToken)).Select(static row => row[0]);
 
-    /// <summary>Returns the earlier timelines of the primary, oldest first.</summary>
-    private async Task<IEnumerable<(uint Timeline, ulong End)>> ReadForksAsync(UpstreamLog log, CancellationToken cancellationToken)
-    {
-        var query = $"select encode(pg_read_binary_file('pg_wal/{LogPositions.GetHistoryFile(log.Timeline)}', 0, 1000000, true), 'escape')";
-        return (await QueryAsync(query, cancellationToken)).Select(static row => row[0].Split('\t')).Where(static line => line.Length > 1)
-            .Select(static line => ((uint)LogPositions.Parse(line[0]), LogPositions.ParseLsn(line[1])));
-    }
+    private async Task<(ulong Database, uint Timeline, ulong End)> IdentifyAsync(CancellationToken cancellationToken) =>
+        await QueryAsync(Commands, ["SHOW in_hot_standby", "IDENTIFY_SYSTEM"], cancellationToken)
+            is [["off"], [var database, var timeline, var end, ..]]
+            ? (LogPositions.Parse(database), (uint)LogPositions.Parse(timeline), LogPositions.ParseLsn(end))
+            : throw new ResourceException("the primary has become a standby");
 
-    private async Task<string[][]> QueryAsync(string query, CancellationToken cancellationToken)
+    private async Task<string[][]> QueryAsync(string target, string[] statements, CancellationToken cancellationToken)
     {
         try
         {
-            return await programs.QueryAsync(Connection, [query], QueryTimeout, cancellationToken);
+            return await programs.QueryAsync(Connection, statements, QueryTimeout, cancellationToken, target);
         }
         catch (ResourceException e)
         {

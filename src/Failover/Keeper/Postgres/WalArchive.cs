@@ -1,7 +1,7 @@
 namespace Membership.Keeper.Postgres;
 
 /// <summary>The administrator's WAL archive, through the <c>archive_command</c> and <c>restore_command</c> of the copy.</summary>
-internal sealed class WalArchive(DataDirectory data, OwnedFiles files, PostgresPrograms programs)
+internal sealed class WalArchive(DataDirectory data, PostgresPrograms programs)
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(5);
 
@@ -19,8 +19,8 @@ internal sealed class WalArchive(DataDirectory data, OwnedFiles files, PostgresP
     /// <summary>Returns the files of <c>pg_wal</c> that wait for the archiver, oldest first.</summary>
     public List<string> ListReady() =>
     [
-        .. files.List(data.GetPath("pg_wal/archive_status")).Where(static name => Path.GetExtension(name) == ".ready")
-            .Select(static name => Path.GetFileNameWithoutExtension(name)).Where(name => files.Exists(data.GetPath($"pg_wal/{name}")))
+        .. data.Files.List(data.GetPath("pg_wal/archive_status")).Where(static name => Path.GetExtension(name) == ".ready")
+            .Select(static name => Path.GetFileNameWithoutExtension(name)).Where(name => data.Files.Exists(data.GetPath($"pg_wal/{name}")))
             .Order(StringComparer.Ordinal),
     ];
 
@@ -33,7 +33,7 @@ internal sealed class WalArchive(DataDirectory data, OwnedFiles files, PostgresP
     public async Task<string?> ReadFileAsync(string command, string name, TimeSpan timeout, CancellationToken cancellationToken)
     {
         string? text = null;
-        await FetchAsync(command, name, path => text = files.Read(path), timeout, cancellationToken);
+        await FetchAsync(command, name, path => text = data.Files.Read(path), timeout, cancellationToken);
         return text;
     }
 
@@ -42,7 +42,7 @@ internal sealed class WalArchive(DataDirectory data, OwnedFiles files, PostgresP
     {
         try
         {
-            return await FetchAsync(command, name, files.Delete, Timeout, cancellationToken);
+            return await FetchAsync(command, name, data.Files.Delete, Timeout, cancellationToken);
         }
         catch (ResourceException)
         {
@@ -55,13 +55,13 @@ internal sealed class WalArchive(DataDirectory data, OwnedFiles files, PostgresP
     public Task<bool> RestoreAsync(string command, string name, CancellationToken cancellationToken) => FetchAsync(command, name, path =>
     {
         MarkDone(name);
-        files.Install(path, data.GetPath($"pg_wal/{name}"));
+        data.Files.Install(path, data.GetPath($"pg_wal/{name}"));
     }, Timeout, cancellationToken);
 
     private void Mark(string name, string from, string to)
     {
-        files.Delete(data.GetPath($"pg_wal/archive_status/{name}.{from}"));
-        files.Write(data.GetPath($"pg_wal/archive_status/{name}.{to}"), "");
+        data.Files.Delete(data.GetPath($"pg_wal/archive_status/{name}.{from}"));
+        data.Files.Write(data.GetPath($"pg_wal/archive_status/{name}.{to}"), "");
     }
 
     private async Task<bool> FetchAsync(
@@ -71,13 +71,13 @@ internal sealed class WalArchive(DataDirectory data, OwnedFiles files, PostgresP
         try
         {
             var isRestored = await programs.TryRestoreAsync(Expand(command, name, target), timeout, cancellationToken);
-            if (!isRestored || !files.Exists(data.GetPath(target))) return false;
+            if (!isRestored || !data.Files.Exists(data.GetPath(target))) return false;
             use(data.GetPath(target));
             return true;
         }
         finally
         {
-            files.Delete(data.GetPath(target));
+            data.Files.Delete(data.GetPath(target));
         }
     }
 

@@ -1,23 +1,34 @@
 using System.Buffers.Binary;
 using System.Numerics;
+using System.Text;
+using Microsoft.Win32.SafeHandles;
 
 namespace Membership.Keeper.Postgres;
 
-/// <summary>Finds the end of the valid WAL in the files, as a replay would, for a standby that cannot be asked.</summary>
-internal sealed class WalScan(DataDirectory data, OwnedFiles files)
+/// <summary>Reads the valid WAL in the files as a replay would, without a server.</summary>
+internal sealed class WalScan(DataDirectory data) : IDisposable
 {
     private const int HeaderBytes = 24, PreviousOffset = 8, KindOffset = 16, ManagerOffset = 17, ChecksumOffset = 20;
-    private const int Alignment = 8, KindMask = 0xF0, SegmentSwitch = 0x40;
+    private const int Alignment = 8, KindMask = 0xF0, SegmentSwitch = 0x40, MessageManager = 21, OwnMessageBytesMax = 128;
 
     private readonly ulong _segmentBytes = data.SegmentBytes;
     private readonly byte[] _page = new byte[WalTail.PageBytes];
+    private (ulong Number, SafeFileHandle? File)? _segment;
     private ulong? _pageStart;
-    private (ulong Number, string? Name)? _segment;
     private ulong _position;
+    private ulong _confirmed;
 
-    /// <summary>Returns the position after the last valid record.</summary>
+    /// <summary>Returns the end of the last valid record, and the last position that <see cref="CommitMonitor"/> has noted.</summary>
     /// <param name="start">The position of a record.</param>
-    public ulong FindEnd(ulong start, CancellationToken cancellationToken)
+    public static (ulong End, ulong Confirmed) Run(DataDirectory data, ulong start, CancellationToken cancellationToken)
+    {
+        using var scan = new WalScan(data);
+        return (scan.FindEnd(start, cancellationToken), scan._confirmed);
+    }
+
+    public void Dispose() => _segment?.File?.Dispose();
+
+    private ulong FindEnd(ulong start, CancellationToken cancellationToken)
     {
         var header = new byte[HeaderBytes];
         ulong? previous = null;
@@ -43,15 +54,25 @@ internal sealed class WalScan(DataDirectory data, OwnedFiles files)
     /// <summary>Returns true if the record is complete and has the checksum that its header states.</summary>
     private bool TakeBody(byte[] header)
     {
-        var (length, checksum) = (BinaryPrimitives.ReadInt32LittleEndian(header), uint.MaxValue);
+        var (length, checksum, message) = (BinaryPrimitives.ReadInt32LittleEndian(header), uint.MaxValue, "");
+        var isShortMessage = header[ManagerOffset] == MessageManager && length <= OwnMessageBytesMax;
         while (length > HeaderBytes && Take(length - HeaderBytes) is [_, ..] part)
+        {
             (length, checksum) = (length - part.Length, Add(checksum, part));
-        return length == HeaderBytes
-            && ~Add(checksum, header.AsSpan(0, ChecksumOffset)) == BinaryPrimitives.ReadUInt32LittleEndian(header.AsSpan(ChecksumOffset));
+            if (isShortMessage) message += Encoding.Latin1.GetString(part);
+        }
+
+        var stated = BinaryPrimitives.ReadUInt32LittleEndian(header.AsSpan(ChecksumOffset));
+        if (length != HeaderBytes || ~Add(checksum, header.AsSpan(0, ChecksumOffset)) != stated) return false;
+        if (isShortMessage && message.Split($"{CommitMonitor.MessagePrefix}\0") is [_, var position])
+            _confirmed = Math.Max(_confirmed, LogPositions.Parse(position));
+        return true;
     }
 
     private static uint Add(uint checksum, ReadOnlySpan<byte> bytes)
     {
+        for (; bytes.Length >= sizeof(ulong); bytes = bytes[sizeof(ulong)..])
+            checksum = BitOperations.Crc32C(checksum, BinaryPrimitives.ReadUInt64LittleEndian(bytes));
         foreach (var each in bytes) checksum = BitOperations.Crc32C(checksum, each);
         return checksum;
     }
@@ -70,10 +91,13 @@ internal sealed class WalScan(DataDirectory data, OwnedFiles files)
 
     private bool LoadPage(ulong start)
     {
-        if (_segment?.Number != start / _segmentBytes) _segment = (start / _segmentBytes, data.FindSegment(start));
-        if (_segment?.Name is not { } name) return false;
-        using var file = files.Run(() => File.OpenHandle(data.GetPath($"pg_wal/{name}"), share: FileShare.ReadWrite));
-        return RandomAccess.Read(file, _page, (long)(start % _segmentBytes)) == _page.Length
+        if (_segment?.Number != start / _segmentBytes)
+        {
+            Dispose();
+            _segment = (start / _segmentBytes, data.FindSegment(start) is { } name ? data.OpenSegment(name) : null);
+        }
+
+        return _segment?.File is { } file && RandomAccess.Read(file, _page, (long)(start % _segmentBytes)) == _page.Length
             && BinaryPrimitives.ReadUInt64LittleEndian(_page.AsSpan((int)WalTail.PageAddressOffset)) == start;
     }
 }

@@ -1,11 +1,33 @@
 using System.Buffers.Binary;
+using System.Security.Cryptography;
+using Microsoft.Win32.SafeHandles;
 
 namespace Membership.Keeper.Postgres;
 
+/// <summary>The hash of some bytes within one segment.</summary>
+internal sealed record WalDigest(ulong Start, int Length, string Sha256);
+
 /// <summary>Tells damaged WAL from a last record of which only the beginning has arrived. The replay stops at either.</summary>
-internal sealed class WalTail(DataDirectory data, OwnedFiles files)
+internal sealed class WalTail(DataDirectory data)
 {
     public const ulong PageBytes = 8192, PageHeaderBytes = 24, SegmentHeaderBytes = 40, PageTimelineOffset = 4, PageAddressOffset = 8;
+
+    private const ulong DigestBytesMax = 16 << 20;
+
+    /// <summary>Returns the end of the last complete record that a standby has confirmed.</summary>
+    public ulong FindEnd(StandbySnapshot standby) =>
+        HasReplayedAll(standby.Replayed, standby.Received) ? standby.Replayed : standby.Received;
+
+    /// <summary>Returns the hash of the WAL that precedes a position in its segment.</summary>
+    public WalDigest DigestBefore(ulong end)
+    {
+        var segmentBytes = data.SegmentBytes;
+        var bytes = new byte[Math.Min(((end - 1) % segmentBytes) + 1, DigestBytesMax)];
+        var start = end - (ulong)bytes.Length;
+        using var file = data.OpenSegment(data.FindSegment(start) ?? throw new ResourceException("its last WAL segment is missing"));
+        RandomAccess.Read(file, bytes, (long)(start % segmentBytes));
+        return new WalDigest(start, bytes.Length, Convert.ToHexString(SHA256.HashData(bytes)));
+    }
 
     /// <summary>Returns true if no complete record lies between the two positions, so that no commit there was acknowledged.</summary>
     public bool HasReplayedAll(ulong replayed, ulong received)
@@ -30,18 +52,23 @@ internal sealed class WalTail(DataDirectory data, OwnedFiles files)
 
     private bool IsWrittenAfter(ulong replayed, ulong step)
     {
-        var (bytes, timeline) = (data.SegmentBytes, data.Timeline);
+        var (bytes, timeline, written) = (data.SegmentBytes, data.Timeline, 0UL);
+        foreach (var name in data.Segments.Where(name => LogPositions.GetTimeline(name) == timeline))
+        {
+            var start = LogPositions.GetStart(name, bytes);
+            if (start + bytes <= replayed) continue;
+            using var file = data.OpenSegment(name);
 
-        // The pages of a recycled segment still have their earlier addresses, or after a promotion their earlier timeline.
-        var written =
-            from name in data.Segments
-            let start = LogPositions.GetStart(name, bytes)
-            where LogPositions.GetTimeline(name) == timeline && start + bytes > replayed && Read(name, PageAddressOffset) == start
-            from page in Enumerable.Range(0, (int)(bytes / step)).Select(index => start + ((ulong)index * step))
-            where page > replayed && Read(name, page - start + PageAddressOffset) == page
-                && (uint)Read(name, page - start + PageTimelineOffset) == timeline
-            select page;
-        return !HasReplayedAll(replayed, written.DefaultIfEmpty().Max());
+            // The pages of a recycled segment still have their earlier addresses, or after a promotion their earlier timeline.
+            if (Read(file, PageAddressOffset) != start) continue;
+            for (var at = 0UL; at < bytes; at += step)
+            {
+                if (Read(file, at + PageAddressOffset) == start + at && (uint)Read(file, at + PageTimelineOffset) == timeline)
+                    written = Math.Max(written, start + at);
+            }
+        }
+
+        return !HasReplayedAll(replayed, written);
     }
 
     /// <summary>Returns true if the segment with a position has been written up to its last page.</summary>
@@ -60,19 +87,24 @@ internal sealed class WalTail(DataDirectory data, OwnedFiles files)
         var later = data.Segments.Where(name => LogPositions.GetStart(name, bytes) > position);
         foreach (var name in later.OrderDescending(StringComparer.Ordinal))
         {
-            files.Delete(data.GetPath($"pg_wal/archive_status/{name}.ready"));
-            files.Delete(data.GetPath($"pg_wal/{name}"));
+            data.Files.Delete(data.GetPath($"pg_wal/archive_status/{name}.ready"));
+            data.Files.Delete(data.GetPath($"pg_wal/{name}"));
         }
 
-        using var file = files.Run(() => File.OpenHandle(data.GetPath($"pg_wal/{last}"), access: FileAccess.Write));
+        using var file = data.OpenSegment(last, FileAccess.Write);
         RandomAccess.Write(file, new byte[bytes - (position % bytes)], (long)(position % bytes));
         RandomAccess.FlushToDisk(file);
     }
 
-    /// <summary>Reads eight bytes. A record begins with its length in four.</summary>
     private ulong Read(string segment, ulong offset)
     {
-        using var file = files.Run(() => File.OpenHandle(data.GetPath($"pg_wal/{segment}"), share: FileShare.ReadWrite));
+        using var file = data.OpenSegment(segment);
+        return Read(file, offset);
+    }
+
+    /// <summary>Reads eight bytes. A record begins with its length in four.</summary>
+    private static ulong Read(SafeFileHandle file, ulong offset)
+    {
         Span<byte> value = stackalloc byte[sizeof(ulong)];
         return RandomAccess.Read(file, value, (long)offset) == value.Length ? BinaryPrimitives.ReadUInt64LittleEndian(value) : 0;
     }

@@ -20,7 +20,12 @@ internal sealed class CopyFindings(InstanceEntry role, CopySet set, WaitOutlooks
                 AwaitPeer(request.Node) ?? WaitFor(WaitStep.RoleChange, request.Node));
         if (set.Record is not { } record)
             return Finding.Blocked(
-                new(ReasonCodes.NeverPromoted, "no copy has been promoted yet"), new Outlook.Needs(ListFirstPromotions()));
+                new(
+                    ReasonCodes.NeverPromoted,
+                    set.Spec.Capabilities.MarksBranch && set.Copies.Any(static copy => copy.Report?.Branch > 0)
+                        ? (NodeText)"the cluster has no record of its primary, as after a restore or a rename"
+                        : "no copy has been promoted yet"),
+                new Outlook.Needs(ListFirstPromotions()));
         var present = set.Copies.Where(copy => copy.IsReachable && record.HasNode(copy.Node)).ToList();
         if (!set.IsCurrent)
             return DescribeLastResort(

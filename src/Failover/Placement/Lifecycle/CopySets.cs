@@ -24,6 +24,8 @@ internal static class CopySets
                 : null,
             Positions = role.Holder is { } holder ? table.Positions.GetValueOrDefault(holder, []) : [],
             ChecksPromotions = catalog.Activity.ProtocolVersion >= ProtocolFeatures.CheckedPromotions,
+            ComparesHistories =
+                role.Spec.Capabilities.MarksBranch && catalog.Activity.ProtocolVersion >= ProtocolFeatures.ComparedHistories,
             Request = table.Requests.GetValueOrDefault(role.Name),
             Transition = table.Transitions.GetValueOrDefault(role.Name),
             Unheard = entry is { IsCurrent: false }

@@ -56,13 +56,22 @@ internal sealed class LocalCopy
     private void Follow(CopySet set, PrimaryGrant primary, InSyncRecord record, IFailoverEffects effects)
     {
         var isInSync = record.InSync.Contains(new CopyId(_self, Status.Report.Identity));
-        var permission = isInSync ? FollowPermission.Resume : IsRebuildDue ? FollowPermission.Rebuild : FollowPermission.Rewrite;
+        var permission = IsRebuildDue && (!isInSync || set.ComparesHistories) ? FollowPermission.Rebuild
+            : isInSync || set.IsDiverged(Status.Report) ? FollowPermission.Resume
+            : FollowPermission.Rewrite;
         IsRebuildDue = false;
         if (permission != FollowPermission.Rebuild)
         {
-            var claim = new CopyOrder.Claim(record.Branch, IsContinuation: true);
-            if (set.MayJoinBranch(_self, Status.Report) && Channel.IsIdle && Channel.LastOrder != claim) Channel.Send(claim, effects);
-            if (set.IsDiverged(Status.Report)) return;
+            if (set.IsHeir(_self, Status.Report))
+            {
+                var claim = new CopyOrder.Claim(record.Branch, IsContinuation: true);
+                if (Status.Report is { IsUsable: true, State: CopyState.Idle } && Channel.IsIdle && Channel.LastOrder != claim)
+                    Channel.Send(claim, effects);
+                return;
+            }
+
+            // A keeper that marks branches compares the two logs.
+            if (set.IsDiverged(Status.Report) && !set.Spec.Capabilities.MarksBranch) return;
 
             // A copy from an earlier primary may take hours, so it is not waited for.
             var followed = Channel.LastOrder is CopyOrder.Follow last ? last.RoleStart : Status.FollowedStart;

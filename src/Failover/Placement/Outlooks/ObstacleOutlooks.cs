@@ -58,7 +58,8 @@ internal sealed class ObstacleOutlooks(InstanceCatalog catalog, WaitOutlooks wai
             ObstacleKind.NoCapacity => [new(RemedyKind.MakeRoom)],
             ObstacleKind.HeldElsewhere => [new(RemedyKind.Release, Resource: other)],
             ObstacleKind.RequiredProbeFails or ObstacleKind.RequiredProbePending => [new(RemedyKind.RepairProbedService, node, name)],
-            ObstacleKind.NotPromotable or ObstacleKind.NoReadableSecondary => [new(RemedyKind.RepairCopy, node, name)],
+            ObstacleKind.NotPromotable => [new(RemedyKind.RepairCopy, node, name)],
+            ObstacleKind.NoReadableSecondary => [new(RemedyKind.RepairCopy, node, other)],
             ObstacleKind.NoCopy when FindCopy(other, node) is { } copy => ListRemediesOfCopy(copy),
             _ => [],
         };

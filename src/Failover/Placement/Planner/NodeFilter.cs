@@ -248,11 +248,16 @@ internal sealed class NodeFilter(
     {
         if (facts[head.Index] is not { FollowedCopies: { } set } own) return;
         var best = eligible.Max(Rank);
-        foreach (var member in eligible.FindAll(member => Rank(member) != best && members[member].Node != own.MovedTo))
+        foreach (var member in eligible.FindAll(member => Rank(member) != best || MayBeStale(member)))
         {
+            if (members[member].Node == own.MovedTo) continue;
             eligible.Remove(member);
             obstacles.Add(new Obstacle(members[member].Node, ObstacleKind.NoReadableSecondary, head.Name, set.Spec.Name));
         }
+
+        // A record is in doubt for a moment in many failovers, so that does not end a run.
+        bool MayBeStale(int member) => set is { ComparesHistories: true, Primary: null, Record: { } record }
+            && (!record.HasNode(members[member].Node) || (!set.IsCurrent && own.Occupies != members[member].Node));
 
         // A problem that the primary has too, such as a refused parameter, is no reason to go there.
         (bool IsReadable, bool HasNoProblem, bool IsSecondary) Rank(int member) =>

@@ -121,10 +121,16 @@ internal sealed class ResourceWaiter(CommandContext context, MembershipClient da
         ResourceTable before, ActOnResourceResponse change, CancellationToken cancellationToken)
     {
         if (timeout == TimeSpan.Zero) return change.Resource;
+        var hasLeft = false;   // A copy that replicates when the order is given has yet to stop doing so.
         var table = await WaitUntilSettledAsync(
-            CreateTable(before, change, [change.Resource]), [change.Resource.Name],
-            static copy => copy.Copy?.SyncState is CopySyncState.InSync or CopySyncState.Async, cancellationToken);
+            CreateTable(before, change, [change.Resource]), [change.Resource.Name], IsBack, cancellationToken);
         return ResourceTableReader.FindResource(table, change.Resource.Name);
+
+        bool IsBack(ResourceStatus copy)
+        {
+            var replicates = copy.Copy?.SyncState is CopySyncState.InSync or CopySyncState.Async;
+            return (hasLeft |= !replicates) && replicates;
+        }
     }
 
     private static ResourceTable CreateTable(ResourceTable before, ActOnResourceResponse change, List<ResourceStatus> changed) => new()

@@ -115,6 +115,8 @@ public sealed class CopyCommandChecks(Func<NodeId, string> getNodeName)
             BranchRefusalKind.NotUsable => $"its data is not usable: {set.FindCopy(refusal.Node)?.Report?.Detail}",
             BranchRefusalKind.NoPrimary => $"there is no primary to copy from. See `mbr why {name}`",
             BranchRefusalKind.IsInSync => "the copy is in sync",
+            BranchRefusalKind.IsNeeded =>
+                $"min_in_sync is {set.Replication.MinInSync}, so writes would wait until the copy is complete. Lower min_in_sync first",
             BranchRefusalKind.AgentDecides => "its OCF agent chooses the primary and copies the data. Use `mbr resource move`",
             BranchRefusalKind.NothingToState => $"it waits for no absent node's record, so omit --stayed-down. See `mbr why {name}`",
             BranchRefusalKind.NotStated => $"{node} may have run it too. If it has not, add --stayed-down {node}",

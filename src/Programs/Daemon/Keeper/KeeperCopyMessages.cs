@@ -19,7 +19,7 @@ internal static class KeeperCopyMessages
             Branch = data.Branch,
             IsUsable = data.IsUsable,
             Position = data.Position is { } position
-                ? new(position.Database, position.Timeline, position.Offset, position.WasSecondary)
+                ? new(position.Database, position.Timeline, position.Offset, position.IsTimelinePrefix)
                 : null,
             Conditions = (data.NeedsAttention ? CopyConditions.NeedsAttention : 0) | (data.DoCommitsWait ? CopyConditions.CommitsWait : 0)
                 | (data.IsCold ? CopyConditions.Cold : 0) | (data.IsRestartPending ? CopyConditions.PendingRestart : 0)

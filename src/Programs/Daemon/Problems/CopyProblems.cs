@@ -36,7 +36,7 @@ internal static class CopyProblems
         var (name, pending) = (set.Spec.Name, set.Copies.Where(IsRestartPending).Select(copy => facts.NameOf(copy.Node)).ToList());
         return pending.Count == 0 ? null : new Problem(
             ProblemKind.RestartPending, name,
-            $"{name} has a pending restart on {string.Join(", ", pending)}: a changed parameter takes effect only then.",
+            $"{name} has a pending restart on {string.Join(", ", pending)}: a changed parameter or an upgrade takes effect only then.",
             "Restart it when a switchover suits you. ALTER SYSTEM changes only one copy; to change all, use parameters.")
         { SuggestedCommand = $"mbr resource restart {name}" };
 
@@ -59,7 +59,7 @@ internal static class CopyProblems
         if (sync == SyncState.Diverged)
             return new Problem(
                 ProblemKind.CopyDiverged, subject,
-                $"The copy of {name} on {node} has diverged from the primary (split brain), and does not replicate{cause}.",
+                $"The copy of {name} on {node} has diverged from the primary, and does not replicate{cause}.",
                 rebuild.Length > 0
                     ? $"Save what you need from the data on {node}, then replace it by the primary's."
                     : $"Keep the data on {node}, because there is no primary. See the advice for {name}.")
@@ -83,7 +83,7 @@ internal static class CopyProblems
             : $"The copy of {name} on {node} does not replicate{cause}{(primaryDetail.Length > 0 ? $"; the primary reports: {primaryDetail}" : "")}.";
         var link = $"the replication link between {node} and {facts.NameOf(primary.Node)}";
 
-        // PostgreSQL reports a failed connection. Without one, the copy is busy: it archives, starts or replays its log.
+        // PostgreSQL reports a failed connection. Without one, the copy is busy: it starts or replays its log.
         var isBusy = set.Spec.Capabilities is ResourceDescriptor<PostgresSettings>
             && !report.Conditions.HasFlag(CopyConditions.CannotConnect);
         var advice = sync == SyncState.CatchingUp ? $"If it makes no progress, check the disk of {node} and {link}."

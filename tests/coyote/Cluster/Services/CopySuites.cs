@@ -21,6 +21,8 @@ internal static class CopySuites
             Play(run, isDestructive: false, static scenario => scenario.ExpectRollingRestart())),
         new("in-sync-damage", "I112: a copy whose log comes back shorter does not open", Liveness, CreateState, run =>
             Play(run, isDestructive: false, static scenario => scenario.DamageLog())),
+        new("in-sync-lost-end", "I115: the only copy with acknowledged writes is not rewound", Liveness, CreateState, run =>
+            Play(run, isDestructive: false, static scenario => scenario.LoseEndOfLogs())),
         new("in-sync-faults", Safety, Liveness, CreateState, run => Play(run, run.Choose(), scenario =>
         {
             for (var i = 0; i < FaultCount; i++)

@@ -118,7 +118,7 @@ public sealed class KeeperLinkTests : IDisposable
     [Fact]
     public void Log_position_keeps_the_field_name_of_earlier_keepers()
     {
-        var data = new CopyObservation(CopyState.Empty, Position: new CopyLogPosition(1, 1, 1, WasSecondary: true));
+        var data = new CopyObservation(CopyState.Empty, Position: new CopyLogPosition(1, 1, 1, IsTimelinePrefix: true));
 
         var line = KeeperJson.SerializeLine(new KeeperEvent.CopyObserved("db", 7, data));
 

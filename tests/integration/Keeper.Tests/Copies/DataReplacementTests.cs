@@ -23,7 +23,7 @@ public sealed class DataReplacementTests : IDisposable
         Link("main/pg_wal", "wal");
         Link("main/pg_tblspc/7", "space");
 
-        var replacement = new DataReplacement(Data, _files, new() { ["7"] = $"{_root}/space" });
+        var replacement = new DataReplacement(Data, new() { ["7"] = $"{_root}/space" });
         Write("volume/data.membership-new/global/pg_control", "new data");
         Write("wal.membership-new/segment", "new");
         Write("space/pgsql_tmp.membership-new/PG_15/table", "new");
@@ -36,9 +36,9 @@ public sealed class DataReplacementTests : IDisposable
         Assert.Equal(["new data", "new", "new", "new"], current.Select(Read));
         Assert.Equal("old", Read("volume/data.membership-old/pg_wal/segment"));
         Assert.Equal("old", Read("volume/data.membership-old/pg_tblspc/7/PG_15/table"));
-        Assert.True(DataReplacement.HasReplacedData(Data, _files));
+        Assert.True(DataReplacement.HasReplacedData(Data));
 
-        DataReplacement.DiscardReplacedData(Data, _files);
+        DataReplacement.DiscardReplacedData(Data);
 
         Assert.Empty(Directory.GetDirectories(_root, "*membership*", SearchOption.AllDirectories));
         Assert.Equal("of another database", Read("space/PG_14/table"));
@@ -49,7 +49,7 @@ public sealed class DataReplacementTests : IDisposable
     {
         Link("main", "volume/data");
 
-        var error = Assert.Throws<ResourceException>(() => new DataReplacement(Data, _files, []));
+        var error = Assert.Throws<ResourceException>(() => new DataReplacement(Data, []));
 
         Assert.Contains("does not exist", error.Message, StringComparison.Ordinal);
     }

@@ -12,6 +12,27 @@ public sealed class PostgresAdoptionTests
     public void Variables_of_the_environment_file_are_exported_literally(string file, string expected) =>
         Assert.Equal(expected, DebianEnvironment.FormatExports(file));
 
+    [Theory]
+    [InlineData(0b110_000_000, true)]
+    [InlineData(0b110_000_100, false)]
+    [InlineData(0b110_010_000, false)]
+    public void Mode_of_the_TLS_key_is_judged_as_the_server_would(int mode, bool isValid)
+    {
+        var root = Directory.CreateTempSubdirectory("membership-key-");
+        try
+        {
+            File.WriteAllText($"{root.FullName}/server.key", "");
+            File.SetUnixFileMode($"{root.FullName}/server.key", (UnixFileMode)mode);
+            var data = new DataDirectory(root.FullName, new OwnedFiles(Environment.UserName), stateId: 1);
+
+            Assert.Equal(isValid, new FileAudit(data).Run("server.key") is null);
+        }
+        finally
+        {
+            root.Delete(recursive: true);
+        }
+    }
+
     [Fact]
     public void Stored_password_matches_only_itself()
     {

@@ -25,17 +25,33 @@ public sealed class WalScanTests : IDisposable
         byte[] segment = [.. log[..Page], .. new byte[24], .. log[Page..], .. new byte[Segment - End]];
         BitConverter.GetBytes(Page).CopyTo(segment, Page + 8);
         segment[damagedByte] ^= 0xFF;
-        Directory.CreateDirectory($"{_root}/pg_wal");
-        File.WriteAllBytes($"{_root}/pg_wal/000000010000000000000000", segment);
-        var files = new OwnedFiles(Environment.UserName);
 
-        Assert.Equal(expected, new WalScan(new DataDirectory(_root, files, stateId: 1), files).FindEnd(First, CancellationToken.None));
+        Assert.Equal(expected, Scan(segment).End);
     }
 
-    private static byte[] Encode(int length, long previous, byte kind)
+    [Theory]
+    [InlineData("membership\0" + "4711", 21, 4711)]
+    [InlineData("membership\0", 21, 0)]
+    [InlineData("membership\0" + "4711", 10, 0)]
+    [InlineData("other\0" + "4711", 21, 0)]
+    public void Only_the_keepers_message_notes_a_confirmed_position(string text, byte manager, uint expected)
     {
-        byte[] header = [.. BitConverter.GetBytes((long)length), .. BitConverter.GetBytes(previous), kind, 0, 0, 0];
-        var body = new byte[length - 24];
+        byte[] log = [.. new byte[First], .. Encode(80, 0, 0, manager, text)];
+
+        Assert.Equal(expected, Scan([.. log, .. new byte[Segment - log.Length]]).Confirmed);
+    }
+
+    private (ulong End, ulong Confirmed) Scan(byte[] segment)
+    {
+        Directory.CreateDirectory($"{_root}/pg_wal");
+        File.WriteAllBytes($"{_root}/pg_wal/000000010000000000000000", segment);
+        return WalScan.Run(new DataDirectory(_root, new OwnedFiles(Environment.UserName), stateId: 1), First, CancellationToken.None);
+    }
+
+    private static byte[] Encode(int length, long previous, byte kind, byte manager = 0, string ending = "")
+    {
+        byte[] header = [.. BitConverter.GetBytes((long)length), .. BitConverter.GetBytes(previous), kind, manager, 0, 0];
+        byte[] body = [.. new byte[length - 24 - ending.Length], .. ending.Select(static letter => (byte)letter)];
         var checksum = body.Concat(header).Aggregate(uint.MaxValue, static (sum, each) => BitOperations.Crc32C(sum, each));
         return [.. header, .. BitConverter.GetBytes(~checksum), .. body, .. new byte[-length & 7]];
     }

@@ -59,12 +59,23 @@ public sealed class WalTailTests : IDisposable
         Assert.Equal(799, File.ReadAllBytes(Assert.Single(Directory.GetFiles($"{_root}/pg_wal"))).AsSpan().LastIndexOfAnyExcept((byte)0));
     }
 
+    [Fact]
+    public void Digest_covers_the_segment_up_to_the_end_and_nothing_after_it()
+    {
+        var digest = CreateTail((100, 1), (800, 1)).DigestBefore(800);
+
+        Assert.Equal((0UL, 800), (digest.Start, digest.Length));
+        Assert.Equal(digest, CreateTail((100, 1), (800, 2)).DigestBefore(800));
+        Assert.NotEqual(digest, CreateTail((100, 2), (800, 1)).DigestBefore(800));
+        Assert.Equal(Segment, CreateTail().DigestBefore(Segment).Length);
+    }
+
     private WalTail CreateTail(params (int Offset, int Value)[] contents)
     {
         var (segment, files) = (new byte[Segment], new OwnedFiles(Environment.UserName));
         foreach (var (offset, value) in contents) BitConverter.GetBytes(value).CopyTo(segment, offset);
         Directory.CreateDirectory($"{_root}/pg_wal");
         File.WriteAllBytes($"{_root}/pg_wal/000000010000000000000000", segment);
-        return new WalTail(new DataDirectory(_root, files, stateId: 1), files);
+        return new WalTail(new DataDirectory(_root, files, stateId: 1));
     }
 }

@@ -14,6 +14,7 @@ public sealed class ReplicatedDatabase
     private readonly SeededRandom _random;
     private readonly Dictionary<ulong, List<long>> _acknowledgedByBranch = [];
     private readonly Dictionary<ulong, (ulong Latest, ulong Durable)> _recordedOffsetsByBranch = [];
+    private readonly List<List<long>> _stranded = [];   // what was acknowledged before a primary opened without its end
     private long _lastWrite;
     private ulong _lastIdentity;
 
@@ -35,6 +36,9 @@ public sealed class ReplicatedDatabase
 
     /// <summary>A log has been damaged, so a lost write violates invariant I112.</summary>
     internal bool HasDamagedLog { get; set; }
+
+    /// <summary>The only intact copy is off, so another may open without the writes that it has lost.</summary>
+    internal bool IsIntactCopyOff { get; set; }
 
     internal IReadOnlyList<VirtualCopy> Copies { get; }
 
@@ -85,6 +89,13 @@ public sealed class ReplicatedDatabase
     {
         var acknowledged = _acknowledgedByBranch[primary.Data.Branch];
         if (primary.Data.Includes(acknowledged)) return;
+        if (IsIntactCopyOff)
+        {
+            _stranded.Add(acknowledged);
+            _acknowledgedByBranch[primary.Data.Branch] = [.. acknowledged.Take(primary.Data.CountShared(acknowledged))];
+            return;
+        }
+
         var lost = acknowledged.Except(primary.Data.Log).Count();
         throw new InvariantViolationException(
             HasDamagedLog ? "I112" : "I63", $"node {primary.Host.Id} {action} as primary without {lost} acknowledged writes");
@@ -93,7 +104,7 @@ public sealed class ReplicatedDatabase
     /// <summary>Only an operator's rebuild may erase acknowledged writes that the primary lacks.</summary>
     internal void CheckRewind(VirtualCopy copy, VirtualCopy primary)
     {
-        if (_acknowledgedByBranch.Values.Any(writes => copy.Data.Includes(writes) && !primary.Data.Includes(writes)))
+        if (_acknowledgedByBranch.Values.Concat(_stranded).Any(writes => copy.Data.Includes(writes) && !primary.Data.Includes(writes)))
             throw new InvariantViolationException(
                 "I115", $"node {copy.Host.Id} is rewound, although the primary lacks its acknowledged writes");
     }

@@ -36,6 +36,8 @@ internal sealed class VirtualCopy(ReplicatedDatabase database, SimulatedCluster 
 
         public bool IsCopying { get; set; }
 
+        public bool IsDiverged { get; set; }
+
         public CopyOrder.WaitFor? WaitSet { get; set; }
 
         public CopyId? Verified { get; set; }
@@ -132,7 +134,7 @@ internal sealed class VirtualCopy(ReplicatedDatabase database, SimulatedCluster 
         {
             case { Action: CopyAction.Claim } when !IsPrimary:
                 database.OnClaim(this, order.Branch);
-                (Data.Branch, Data.Identity, _upstream) = (order.Branch, database.NextIdentity(), null);
+                (Data.Branch, Data.Identity, _upstream, _memory.IsDiverged) = (order.Branch, database.NextIdentity(), null, false);
                 break;
             case { Action: CopyAction.Promote } when order.RoleStart == RoleStart && order.Copy?.Identity == Data.Identity && !IsPrimary:
                 if (!Data.Replay())
@@ -143,6 +145,7 @@ internal sealed class VirtualCopy(ReplicatedDatabase database, SimulatedCluster 
 
                 (_promotedUnder, _upstream, _writtenWaitSet, _effectiveWaitSet, _memory.WaitSet) =
                     (order.RoleStart, null, null, null, null);
+                Data.BeginTimeline(order.RoleStart);
                 _flushed.Clear();
                 _memory.Secured = default;
                 break;
@@ -170,6 +173,7 @@ internal sealed class VirtualCopy(ReplicatedDatabase database, SimulatedCluster 
     {
         // A primary that is open already may get a late order after its successor has opened. What it acknowledges is checked then.
         if (_writtenWaitSet is null) database.CheckHasAllWrites(this, "opens");
+        (Data.WrittenTimeline, Data.IsPromoting) = (Data.Timelines[^1].Id, false);
         var isWider = _effectiveWaitSet is { } before && wait.Copies.Except(before.Copies).Any();
         (_writtenWaitSet, _memory.WaitSet, _memory.Unproved) = (wait, wait, [.. _memory.Unproved.Intersect(wait.Copies)]);
         _waitSetEffectiveAt = world.Now + (isWider ? database.DrawDelay() : 0);
@@ -196,15 +200,21 @@ internal sealed class VirtualCopy(ReplicatedDatabase database, SimulatedCluster 
     {
         (_upstream, _memory.FollowedStart, _memory.IsCopying) = (null, order.RoleStart, false);
         _memory.CatchUpGoal = primary.Data.Log.Count;
-        var isOwnBranch = Data.Branch == order.Branch || Data.Branch == 0 || order.Action == CopyAction.Rebuild;
-        if (!isOwnBranch || !CanReach(primary, order.RoleStart))
+        var keepsData = order.Action != CopyAction.Rebuild && Data.Branch != 0;
+        if (!CanReach(primary, order.RoleStart))
         {
             Later(Finish, 300 * Millisecond);
         }
-        else if (Data.Branch == order.Branch && primary.Data.Includes(Data.Log) && order.Action != CopyAction.Rebuild)
+        else if (keepsData && primary.Data.Includes(Data.Log))
         {
-            _upstream = (primary, order.RoleStart);
+            if (Data.Branch != order.Branch) (Data.Branch, Data.Identity) = (order.Branch, database.NextIdentity());
+            (_upstream, _memory.IsDiverged) = ((primary, order.RoleStart), false);
             Finish();
+        }
+        else if (keepsData && (Data.Branch != order.Branch || Data.MayHaveWritesLostBy(primary.Data)))
+        {
+            _memory.IsDiverged = true;
+            Later(Finish, 3000 * Millisecond);
         }
         else
         {
@@ -212,6 +222,7 @@ internal sealed class VirtualCopy(ReplicatedDatabase database, SimulatedCluster 
             Data.Identity = database.NextIdentity();
             Data.Log.Clear();
             (Data.Branch, _memory.IsCopying) = (order.Branch, true);
+            (Data.Timelines, Data.Confirmed, Data.IsPromoting, _memory.IsDiverged) = ([], 0, false, false);
             database.OnStep();
             Later(() =>
             {
@@ -238,6 +249,7 @@ internal sealed class VirtualCopy(ReplicatedDatabase database, SimulatedCluster 
         var log = secondary.Data.Log;
         if (database.IsReplicationLate()) return;
         log.AddRange(Data.Log.Skip(log.Count));
+        (secondary.Data.Timelines, secondary.Data.Confirmed, secondary.Data.IsPromoting) = (Data.Timelines, Data.Confirmed, false);
         _flushed[secondary.Id] = log.Count;
     }
 
@@ -245,6 +257,7 @@ internal sealed class VirtualCopy(ReplicatedDatabase database, SimulatedCluster 
     {
         if (_effectiveWaitSet is not { } wait || (wait.Copies.Count == 0 && !wait.MayAcknowledgeAlone)) return;
         database.OnAcknowledged(this, CountFlushedBy(wait));
+        Data.Confirmed = Math.Max(Data.Confirmed, CountFlushedBy(wait));
     }
 
     private int CountFlushedBy(CopyOrder.WaitFor wait) =>
@@ -289,9 +302,11 @@ internal sealed class VirtualCopy(ReplicatedDatabase database, SimulatedCluster 
             : _memory.IsCopying ? CopyState.Copying
             : IsStreaming ? CopyState.Following
             : Data.Branch == 0 ? CopyState.Empty
+            : _memory.IsDiverged ? CopyState.Diverged
             : CopyState.Idle;
         _memory.IsCold &= !IsPrimary && !(IsStreaming && Data.Log.Count >= _memory.CatchUpGoal);
-        var length = state switch { CopyState.Primary => _memory.Secured.Length, CopyState.Idle => Data.Log.Count, _ => (int?)null };
+        int? length = IsPrimary ? _memory.Secured.Length : state is CopyState.Idle or CopyState.Diverged ? Data.Log.Count : null;
+        var timeline = (uint)Data.Timelines.Count(each => each.Start < length);
         var report = new CopyReport(ReplicatedDatabase.Name, _copyStart, state)
         {
             Identity = Data.Identity,
@@ -299,7 +314,7 @@ internal sealed class VirtualCopy(ReplicatedDatabase database, SimulatedCluster 
             IsUsable = Data.Branch != 0,
             Conditions = _memory.IsCold ? CopyConditions.Cold : CopyConditions.None,
             Switchover = new(IsLagging, NeedsPreparation: IsPrimary && !IsPrepared, Slots),
-            Position = length is { } offset ? new CopyPosition(1, 1, (ulong)offset, WasSecondary: false) : null,
+            Position = length is { } offset ? new CopyPosition(1, timeline, (ulong)offset, !IsPrimary && !Data.IsPromoting) : null,
         };
         ConnectedCopy[] connected = IsPrimary
             ? [.. ListStreaming().Select(static each => new ConnectedCopy(each.Host.Id, each.Data.Identity, true))]

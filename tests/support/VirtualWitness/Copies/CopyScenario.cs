@@ -148,6 +148,26 @@ public sealed class CopyScenario(SimulatedCluster world, Func<int, int> choose, 
             Hosts[0].SubmitOperatorCommand(new Operation.ResourceCommand(name, action, node));
     }
 
+    /// <summary>
+    /// Cuts all power. The copies that boot first have lost the end of their logs, so the one that returns later must keep its own (I115).
+    /// </summary>
+    public void LoseEndOfLogs()
+    {
+        const int LostWritesMin = 30;
+        advance(2 * Second, static () => false);
+        if (!IsHealthy()) return;
+        var (intact, before) = (ChooseCopy(), Database.AcknowledgedCount);
+        foreach (var host in Hosts) act(host.LosePower);
+        foreach (var data in Database.Copies.Except([intact]).Select(static copy => copy.Data))
+            data.DamagedAt = Math.Max(0, data.Log.Count - LostWritesMin - choose(LostWritesMin));
+        Database.IsIntactCopyOff = _isBeyondRepair = true;
+        foreach (var host in Hosts.Except([intact.Host])) act(() => CopyFaults.PowerOn(host));
+        advance(30 * Second, () => Database.AcknowledgedCount > before);
+        act(() => CopyFaults.PowerOn(intact.Host));
+        advance(20 * Second, IsHealthy);
+        Database.IsIntactCopyOff = false;
+    }
+
     /// <summary>Restarts the resource, and checks that its copies restart one at a time, the primary last (I82).</summary>
     public void ExpectRollingRestart()
     {
