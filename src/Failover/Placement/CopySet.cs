@@ -209,6 +209,11 @@ public sealed record CopySet(ResourceSpec Spec, IReadOnlyList<DataCopy> Copies, 
         OpenPrimary is not null && copy is { IsReachable: true, IsStopping: false, Report.State: CopyState.Following }
         && GetSyncState(copy) is SyncState.InSync or SyncState.Async;
 
+    /// <summary>Returns true if there is no primary, and the copy on a node may lack acknowledged writes.</summary>
+    /// <param name="isBeingRead">The record is in doubt for a moment in many failovers, which must not interrupt the readers.</param>
+    internal bool MayBeStale(NodeId node, bool isBeingRead) =>
+        ComparesHistories && Primary is null && Record is { } record && (!record.HasNode(node) || !(IsCurrent || isBeingRead));
+
     /// <summary>Returns why the copy on a node cannot have the primary role, or null if it can.</summary>
     public PromotionObstacle? FindObstacle(NodeId node)
     {

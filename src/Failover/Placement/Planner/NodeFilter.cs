@@ -102,6 +102,9 @@ internal sealed class NodeFilter(
         if (facts[instance.Index].CopySet is { } copySet
             && (copySet.FindObstacle(node) ?? FindWaitForPeer(instance, copySet, node)) is { } cause)
             return new Obstacle(node, ObstacleKind.NotPromotable, name, new PromotionRefusal(cause, copySet.Unheard));
+        if (facts[instance.Index] is { FollowedCopies: { } followed } own && own.MovedTo != node
+            && followed.MayBeStale(node, isBeingRead: own.Occupies == node))
+            return new Obstacle(node, ObstacleKind.NoReadableSecondary, name, followed.Spec.Name);
         return taken?.GetValueOrDefault(node) is { } other ? new Obstacle(node, ObstacleKind.Apart, name, other) : null;
     }
 
@@ -248,16 +251,11 @@ internal sealed class NodeFilter(
     {
         if (facts[head.Index] is not { FollowedCopies: { } set } own) return;
         var best = eligible.Max(Rank);
-        foreach (var member in eligible.FindAll(member => Rank(member) != best || MayBeStale(member)))
+        foreach (var member in eligible.FindAll(member => Rank(member) != best && members[member].Node != own.MovedTo))
         {
-            if (members[member].Node == own.MovedTo) continue;
             eligible.Remove(member);
             obstacles.Add(new Obstacle(members[member].Node, ObstacleKind.NoReadableSecondary, head.Name, set.Spec.Name));
         }
-
-        // A record is in doubt for a moment in many failovers, so that does not end a run.
-        bool MayBeStale(int member) => set is { ComparesHistories: true, Primary: null, Record: { } record }
-            && (!record.HasNode(members[member].Node) || (!set.IsCurrent && own.Occupies != members[member].Node));
 
         // A problem that the primary has too, such as a refused parameter, is no reason to go there.
         (bool IsReadable, bool HasNoProblem, bool IsSecondary) Rank(int member) =>
