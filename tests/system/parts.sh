@@ -41,8 +41,8 @@ declare -A system_filters=(
     [agents]='EndToEnd.Agents. Cli.Tests.ResourceAgentsTests'
     [network-recipes]='EndToEnd.NetworkRecipes.'
     [containers]='EndToEnd.Containers.'
-    [databases]='EndToEnd.Databases.PostgresTests EndToEnd.Databases.RedisTests'
-    [postgresql-manual]='EndToEnd.Databases.PostgresManualTests'
+    [databases]='EndToEnd.Databases.PostgresTests EndToEnd.Databases.PostgresRecoveryTests EndToEnd.Databases.RedisTests'
+    [postgresql-manual]='EndToEnd.Databases.PostgresManualTests EndToEnd.Databases.PostgresUpgradeTests'
     [postgresql-pool]='EndToEnd.Databases.ConnectionPoolTests'
     [distributed-lock]='DistributedLock.Tests.'
     [aspnet]='EndToEnd.AspNet.ShopTests Packages.Tests.AspNetRecipeTests'
@@ -255,18 +255,19 @@ system_generative-mutant() {
     fi
 }
 
-# Debian's PostgreSQL through each kind of fault, including damaged WAL, and an administrator's changes, while clients write; and Redis
-# with roles through its OCF agent. MEMBERSHIP_FAULT_ROUNDS sets the number of faults.
+# Debian's PostgreSQL through each kind of fault, including damaged WAL, full disks and an administrator's changes, while clients write;
+# and Redis with roles through its OCF agent. MEMBERSHIP_FAULT_ROUNDS sets the number of faults.
 system_databases() {
     tests/system/unpack-packages.sh agents databases || echo "could not unpack PostgreSQL and Redis: their tests are skipped"
     run_system_part databases '^tests/system/EndToEnd/'
 }
 
 # PostgreSQL's parameters, backups, recovery and upgrades as the manual describes them. With micromamba, also version 14 and the newest
-# one from conda-forge.
+# one from conda-forge. Also the rolling upgrade from 0.2.0 under a running database, with the build that the part "upgrade" uses.
 system_postgresql-manual() {
     tests/system/unpack-packages.sh databases || echo "could not unpack PostgreSQL: its tests are skipped"
     tests/system/unpack-postgresql.sh 14 newest || echo "could not install the other versions of PostgreSQL: their tests are skipped"
+    bash -c '. tests/system/Upgrade/builds.sh && find_build e68b6136' >/dev/null || echo "could not build 0.2.0: its test is skipped"
     run_system_part postgresql-manual '^tests/system/EndToEnd/'
 }
 

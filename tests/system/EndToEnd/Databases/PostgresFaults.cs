@@ -37,6 +37,9 @@ internal sealed class PostgresFaults(PostgresCluster cluster)
         ("restored snapshot after a power cut", node => RestoreAsync(node, isPowerCut: true)),
         ("long query on the secondary", _ => HoldUpReplayAsync()),
         ("changed max_connections", ChangeLimitAsync),
+        ("full disks", _ => new PostgresShortages(cluster).FillDisksAsync()),
+        ("full server", _ => new PostgresShortages(cluster).RebootBesideFullServerAsync()),
+        ("lost end of the WAL while the intact copy is absent", LoseEndOfWalAsync),
         .. DamagedWal,
     ];
 
@@ -127,6 +130,9 @@ internal sealed class PostgresFaults(PostgresCluster cluster)
         await cluster.WaitForWritesAsync(GetPeer(node));
         Assert.Equal(GetPeer(node), await cluster.WaitForSyncAsync());
     }
+
+    private async Task LoseEndOfWalAsync(string node) =>
+        await PostgresWalLoss.RunAsync(cluster, hitsPrimary: node == await cluster.WaitForSyncAsync());
 
     private async Task ChangeWaitSetAsync()
     {

@@ -10,7 +10,6 @@ public sealed class PostgresManualTests(ITestOutputHelper output)
 {
     private const string Maintenance = "recipes/postgresql-maintenance.md";
     private const string TakeOut = "Take the database out of the cluster", RunAlone = "Run it without the cluster", PutBack = "Put it back";
-    private const string Configuration = "/etc/membership/membership.yaml";
 
     [PackagedHostFact("databases")]
     public Task Parameters_reach_all_copies_and_no_change_stops_them_all() => RunAsync(null, async (cluster, hosts) =>
@@ -89,16 +88,27 @@ public sealed class PostgresManualTests(ITestOutputHelper output)
     [PackagedHostFact("databases")]
     public Task Switchover_does_not_wait_for_a_hung_archive() => RunAsync(null, async (cluster, hosts) =>
     {
-        await ApplyAsync(hosts, "$a \\      archive_mode: on\\n      archive_command: until test -e /run/archive-answers; do sleep 1; done");
+        const string Switch = $"{Psql} -c \"select pg_logical_emit_message(true, 'a', '')\" -c 'select pg_switch_wal()'";
+        var archive = $"{cluster.SharedDirectory}/archive";
+        var command = $"until test -e /run/archive-answers; do sleep 1; done; cp %p {archive}/%f";
+        await hosts.RunAsync("n1", $"chmod 755 {cluster.SharedDirectory}; mkdir -m 777 {archive}");
+        await ApplyAsync(hosts, $"$a \\      archive_mode: on\\n      archive_command: {command}");
         await hosts.RunAsync("n1", "mbr resource restart db");
         Assert.Equal("n1", await cluster.WaitForSyncAsync());
+        await ApplyAsync(hosts, RequireTwoCopies);
+        await hosts.RunAsync("n1", $"{Switch}; {Switch}");
+        await hosts.RunAsync("n1", "pgrep -f '[a]rchive-answers'", isRepeated: true);
+        var unarchived = await hosts.RunAsync("n1", $"cd {DataDirectory}/pg_wal/archive_status; basename -s .ready *.ready | xargs");
 
-        await hosts.RunAsync("n1", "mbr resource move db n2");
+        await hosts.RunAsync("n1", "mbr resource move db n2 --wait 0", isRepeated: true);
 
+        // Each of these commits needs the former primary.
         await cluster.WaitForWritesAsync("n2");
-        await hosts.RunAsync("n1", "mbr resource show db | grep 'archiving its last WAL'; pgrep -f 'postgres: .*[a]rchiver'");
+        Assert.Empty(Directory.GetFiles(archive));
+        var current = await hosts.RunAsync("n2", $"{Psql} -c 'select pg_walfile_name(pg_switch_wal())'");
         foreach (var node in Nodes) await hosts.RunAsync(node, "touch /run/archive-answers");
-        await cluster.WaitForSyncAsync();
+        await hosts.RunAsync("n1", $"cd {archive}; ls {unarchived.Trim()} {current.Trim()}", isRepeated: true);
+        Assert.Equal("n2", await cluster.WaitForSyncAsync());
     });
 
     [PackagedHostFact("databases")]
@@ -251,28 +261,14 @@ public sealed class PostgresManualTests(ITestOutputHelper output)
         Assert.Equal(GetPeer(primary), await cluster.WaitForSyncAsync());
     }
 
-    /// <summary>Edits the configuration with a script for <c>sed</c>, and applies it.</summary>
-    private static Task<string> ApplyAsync(DocumentationTestHosts hosts, string edit) =>
-        hosts.RunAsync("n1", $"sed -i '{edit}' {Configuration}; mbr config apply --yes");
-
     private static async Task ExpectSettingAsync(DocumentationTestHosts hosts, string name, string value)
     {
         foreach (var node in Nodes) await hosts.RunAsync(node, $"{Psql} -c 'show {name}' | grep -x {value}", isRepeated: true);
     }
 
-    /// <summary>Sets the cluster up, whose primary is then n2, runs the steps, and checks that no acknowledged record is lost.</summary>
     private async Task RunAsync(string? otherVersion, Func<PostgresCluster, DocumentationTestHosts, Task> steps)
     {
         using var cluster = new PostgresCluster(output.WriteLine, otherVersion);
-        try
-        {
-            await cluster.SetUpAsync();
-            await steps(cluster, cluster.Hosts);
-            await cluster.AssertNothingLostAsync();
-        }
-        finally
-        {
-            await cluster.ShowStatusAsync();
-        }
+        await cluster.TestAsync(steps);
     }
 }

@@ -76,6 +76,10 @@ public sealed class PostgresTests(ITestOutputHelper output)
             + "exception when unique_violation then null; end; end loop";
         using var cluster = new PostgresCluster(output.WriteLine);
         await cluster.SetUpAsync();
+
+        // The keeper reads a closed standby's progress from its process title, so it must override this.
+        foreach (var node in Nodes)
+            await cluster.Hosts.RunAsync(node, "echo 'update_process_title = off' >>/etc/postgresql/15/main/postgresql.conf");
         foreach (var (work, flush) in new[] { (Subtransactions, "checkpoint"), ("lock pg_authid", "select pg_switch_wal()") })
         {
             var primary = await cluster.WaitForSyncAsync();
@@ -95,7 +99,7 @@ public sealed class PostgresTests(ITestOutputHelper output)
             foreach (var node in Nodes) await cluster.PowerOnAsync(node);
 
             await cluster.WaitForWritesAsync();
-            await cluster.WaitForSyncAsync();
+            Assert.Equal("on\n", await cluster.QueryAsync(await cluster.WaitForSyncAsync(), "show update_process_title"));
             await cluster.AssertNothingLostAsync();
         }
     }

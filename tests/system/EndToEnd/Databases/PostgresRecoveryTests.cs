@@ -1,0 +1,134 @@
+using Xunit;
+using Xunit.Abstractions;
+using static Membership.EndToEnd.Databases.PostgresCluster;
+
+namespace Membership.EndToEnd.Databases;
+
+/// <summary>Checks that nothing optional keeps a PostgreSQL copy from serving, and that its WAL decides how it rejoins.</summary>
+/// <remarks>Each test begins with the primary on n2, and ends with a check that no acknowledged record is lost.</remarks>
+[Trait("Depth", "system")]
+public sealed class PostgresRecoveryTests(ITestOutputHelper output)
+{
+    private const string Maintenance = "recipes/postgresql-maintenance.md";
+
+    [PackagedHostFact("databases")]
+    public Task Full_server_and_full_disks_cost_neither_a_server_nor_a_full_copy() => RunAsync(async (cluster, hosts) =>
+    {
+        const string CountRefusals = $"grep -c '{PostgresShortages.Refusal}' /var/log/postgresql/postgresql-15-main.log";
+        var shortages = new PostgresShortages(cluster);
+        var directory = await ReadDirectoryIdAsync(hosts, "n2");
+
+        // The primary crashes with WAL that only it has, and returns to a full successor.
+        await hosts.RunAsync("n2", $"""
+            kill -STOP $({Psql} -c 'select pid from pg_stat_replication')
+            {Psql} -c 'set synchronous_commit = local' -c 'create table unconfirmed ()'
+            """);
+        hosts.PowerOff("n2");
+        await shortages.UseUpConnectionsAsync("n1");
+        var refusals = (await hosts.RunAsync("n1", CountRefusals)).Trim();
+        await cluster.PowerOnAsync("n2");
+        await hosts.RunAsync("n1", $"(($({CountRefusals}) >= {refusals} + 2))", isRepeated: true);
+        await shortages.FreeConnectionsAsync("n1");
+        Assert.Equal("n1", await cluster.WaitForSyncAsync());
+        Assert.Equal(directory, await ReadDirectoryIdAsync(hosts, "n2"));
+        Assert.Equal("t\n", await hosts.RunAsync("n2", $"{Psql} -c \"select to_regclass('unconfirmed') is null\""));
+
+        await shortages.FillDisksAsync();
+
+        var secondary = GetPeer(await cluster.WaitForSyncAsync());
+        await ApplyAsync(hosts, RequireTwoCopies);
+        await shortages.RebootBesideFullServerAsync();
+
+        var marker = await cluster.ReadMarkerAsync(secondary);
+        await hosts.RunAsync("n1", $"if mbr resource rebuild db {secondary}; then exit 1; fi");
+        await cluster.WaitForWritesAsync();
+        Assert.Equal(marker, await cluster.ReadMarkerAsync(secondary));
+    });
+
+    [PackagedHostFact("databases")]
+    public Task Intact_copy_is_kept_when_the_promoted_one_has_lost_the_end_of_its_WAL() => RunAsync(static async (cluster, _) =>
+    {
+        await PostgresWalLoss.RunAsync(cluster, hitsPrimary: true);
+        await cluster.AssertNothingLostAsync();
+        await PostgresWalLoss.RunAsync(cluster, hitsPrimary: false);
+    });
+
+    [PackagedHostFact("databases")]
+    public Task Copy_that_is_not_ahead_follows_a_new_branch_without_a_full_copy() => RunAsync(static async (cluster, hosts) =>
+    {
+        const string Backup = "/var/lib/db.tar";
+        await cluster.MoveAsync("n1");
+        var directory = await ReadDirectoryIdAsync(hosts, "n2");
+
+        await cluster.TypeAsync(Maintenance, "Take the database out of the cluster");
+        await hosts.RunAsync("n1", "mbr config apply /etc/membership/with-db.yaml --yes");
+        await hosts.RunAsync("n1", "mbr resource promote db n1 --lose-writes", isRepeated: true);
+        Assert.Equal("n1", await cluster.WaitForSyncAsync());
+        Assert.Equal(directory, await ReadDirectoryIdAsync(hosts, "n2"));
+        await cluster.AssertNothingLostAsync();
+
+        await hosts.RunAsync("n1", $"mbr cluster backup {Backup}; scp -p {Backup} n2:{Backup}");
+        hosts.PowerOff("n2");
+        hosts.PowerOff("n1");
+        foreach (var node in Nodes)
+        {
+            await hosts.RunAsync(node, $"rm -r /var/lib/membership; mbr cluster restore {Backup} --yes --no-start");
+            await cluster.PowerOnAsync(node);
+        }
+
+        await cluster.WaitForStatusAsync("n1", "mbr resource promote db n[12]");
+        await cluster.TypeAsync(Maintenance, "Start after a restore of the cluster");
+        Assert.Equal("n1", await cluster.WaitForSyncAsync());
+        Assert.Equal(directory, await ReadDirectoryIdAsync(hosts, "n2"));
+    });
+
+    [PackagedHostFact("databases")]
+    public Task Copies_are_rebuilt_in_sync_report_a_replaced_program_and_need_no_PLpgSQL() => RunAsync(static async (cluster, hosts) =>
+    {
+        const string Programs = "/usr/lib/postgresql/15/bin";
+
+        // Without CAP_SYS_RESOURCE, nobody may lower the score, and all processes keep the one that they have inherited.
+        await hosts.RunAsync("n2", $"""
+            server=$(cat /proc/self/oom_score_adj); child=$server
+            if (echo -900 >/proc/self/oom_score_adj) 2>/dev/null; then server=-900 child=0; fi
+            checkpointer=$({Psql} -c "select pid from pg_stat_activity where backend_type = 'checkpointer'")
+            grep -x -e "$server" /proc/$(head -n 1 {DataDirectory}/postmaster.pid)/oom_score_adj
+            grep -x -e "$child" /proc/$checkpointer/oom_score_adj
+            """);
+
+        var directory = await ReadDirectoryIdAsync(hosts, "n1");
+        await hosts.RunAsync("n2", "mbr resource rebuild db n1; (mbr resource list || true) | grep 'db@n1 .* secondary, in sync'");
+        Assert.NotEqual(directory, await ReadDirectoryIdAsync(hosts, "n1"));
+        await cluster.AssertNothingLostAsync();
+
+        // The host's /usr is read-only.
+        await hosts.RunAsync("n1", $"mbr resource stop db@n1; cp -a {Programs} /run/programs; mount --bind /run/programs {Programs}");
+        await hosts.RunAsync("n1", "mbr resource start db@n1");
+        Assert.Equal("n2", await cluster.WaitForSyncAsync());
+        await hosts.RunAsync("n1", $"cd {Programs}; cp -p postgres postgres.new; mv postgres.new postgres");
+        await cluster.WaitForListAsync("n2", "db@n1 .*pending restart");
+        await hosts.RunAsync("n2", "(mbr status --json || true) | grep -o resource-restart-pending", isRepeated: true);
+        await hosts.RunAsync("n2", "mbr resource restart db@n1");
+        await hosts.RunAsync("n2", "if (mbr resource list || true) | grep 'pending restart'; then exit 1; fi", isRepeated: true);
+        Assert.Equal("n2", await cluster.WaitForSyncAsync());
+
+        // The secondary can reconnect only after the new keeper has set the password again.
+        await hosts.RunAsync("n2", $"{Psql} -c 'drop extension plpgsql'");
+        await cluster.RestartKeeperAsync("n2");
+        await hosts.RunAsync("n2", $"""
+            {Psql} -c "alter role replicator password 'other'" -c 'select pg_terminate_backend(pid, 10000) from pg_stat_replication'
+            """);
+        await hosts.RunAsync("n2", $"{Psql} -c 'select sync_state from pg_stat_replication' | grep -x sync", isRepeated: true);
+        Assert.Equal("n2", await cluster.WaitForSyncAsync());
+    });
+
+    /// <summary>Returns a value that a rewind keeps, and a full copy changes.</summary>
+    private static Task<string> ReadDirectoryIdAsync(DocumentationTestHosts hosts, string node) =>
+        hosts.RunAsync(node, $"stat -c '%i %W' {DataDirectory}/base");
+
+    private async Task RunAsync(Func<PostgresCluster, DocumentationTestHosts, Task> steps)
+    {
+        using var cluster = new PostgresCluster(output.WriteLine);
+        await cluster.TestAsync(steps);
+    }
+}
