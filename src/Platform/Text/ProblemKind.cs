@@ -152,7 +152,7 @@ public sealed record ProblemKind(string Name, IReadOnlyList<ProblemSeverity> Lev
 
     public static readonly ProblemKind CopyDiverged = Define("copy-diverged", [Critical],
         "the copy of {0}[ on {1}] has diverged",
-        "A copy has other writes than the primary (split brain), and does not replicate.",
+        "A copy may have acknowledged writes that the primary lacks, after a split brain or a loss of WAL. It does not replicate.",
         "Save what you need, then [rebuild the copy](replicated-data.md#rebuild-a-diverged-copy).");
 
     public static readonly ProblemKind CopyFailed = Define("copy-failed", [Critical],
