@@ -358,6 +358,10 @@ public abstract record KeeperCommand
         [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
         public bool IsContinuation { get; init; }
 
+        /// <summary>The copy that is to follow never joins the in-sync set.</summary>
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+        public bool IsAsync { get; init; }
+
         /// <summary>The lists that the daemon, which knows the nodes' names, adds to <see cref="Notification"/>.</summary>
         [JsonIgnore]
         public IReadOnlyList<NotifiedNodeList> NotifiedNodes { get; init; } = [];

@@ -35,7 +35,7 @@ public abstract record CopyOrder
 
     /// <summary>Makes the copy replicate from an open primary.</summary>
     /// <param name="RoleStart">The start number of that primary.</param>
-    public sealed record Follow(NodeId Primary, ulong RoleStart, ulong Branch, FollowPermission Permission) : CopyOrder;
+    public sealed record Follow(NodeId Primary, ulong RoleStart, ulong Branch, FollowPermission Permission, bool IsAsync) : CopyOrder;
 
     /// <summary>Deletes the data that a full copy replaced, because the new data is in sync.</summary>
     public sealed record DiscardReplacedData : CopyOrder;

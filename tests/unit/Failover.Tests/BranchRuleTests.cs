@@ -14,7 +14,7 @@ public sealed class BranchRuleTests
     [InlineData(1, 100, null)]
     [InlineData(2, 201, BranchRefusalKind.MayBeAhead)]
     [InlineData(3, 100, BranchRefusalKind.MayBeAhead)]
-    public void Without_a_record_the_copy_that_has_all_of_the_others_is_promoted(uint timeline, ulong offset, BranchRefusalKind? expected) =>
+    public void Without_a_record_the_copy_that_covers_the_others_is_promoted(uint timeline, ulong offset, BranchRefusalKind? expected) =>
         Assert.Equal(expected, Promote(CreateSet(Chosen, Report(Second, timeline, offset))));
 
     [Fact]

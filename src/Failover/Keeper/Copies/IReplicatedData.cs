@@ -47,7 +47,7 @@ internal interface IReplicatedData
 
     /// <summary>Carries out an order to resume, follow or rebuild.</summary>
     /// <param name="report">Reports a change of the state while the order is in progress.</param>
-    Task FollowAsync(CopyAction action, uint primary, ulong branch, Action<CopyObservation> report, CancellationToken cancellationToken);
+    Task FollowAsync(KeeperCommand.OrderCopy order, uint primary, Action<CopyObservation> report, CancellationToken cancellationToken);
 
     /// <inheritdoc cref="CopyAction.DiscardReplaced"/>
     Task DiscardReplacedAsync(CancellationToken cancellationToken);

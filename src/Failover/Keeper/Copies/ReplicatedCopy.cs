@@ -303,7 +303,7 @@ internal sealed class ReplicatedCopy : IResource, IRoleCopy, ISchedulesChecks, I
         if (order is not { Action: CopyAction.Resume or CopyAction.Follow or CopyAction.Rebuild, Copy: { } primary })
             throw new ResourceException($"cannot carry out the order {order.Action} on a secondary");
         _status.Update(status => status with { FollowedStart = order.RoleStart });
-        return _data.FollowAsync(order.Action, primary.Node, order.Branch, _status.Publish, cancellationToken);
+        return _data.FollowAsync(order, primary.Node, _status.Publish, cancellationToken);
     }
 
     private async Task InTurnAsync(Func<Task> work)

@@ -146,10 +146,10 @@ internal sealed class DrbdData : IReplicatedData
     }
 
     public async Task FollowAsync(
-        CopyAction action, uint primary, ulong branch, Action<CopyObservation> report, CancellationToken cancellationToken)
+        KeeperCommand.OrderCopy order, uint primary, Action<CopyObservation> report, CancellationToken cancellationToken)
     {
         var state = await _drbd.ReadStateAsync(cancellationToken);
-        if (action == CopyAction.Rebuild)
+        if (order.Action == CopyAction.Rebuild)
         {
             report(new CopyObservation(CopyState.Copying, Detail: "discarding the data"));
             await RebuildAsync(state);

@@ -8,7 +8,13 @@ namespace Membership.Keeper.Postgres;
 [SuppressMessage("Design", "CA1001", Justification = "The cancellation token source has no timer.")]
 internal sealed class ArchiveBacklog(DataDirectory data, PostgresServer server, WalArchive archive, KeptWal kept, RunContext run)
 {
+    /// <summary>After this many refused files, the archive itself is probably at fault.</summary>
+    private const int FailuresMax = 8;
+
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(5);
+
+    /// <summary>How long a former primary's archiver may begin further files, and how long it then has for its last one.</summary>
+    private static readonly TimeSpan ArchiverGrace = TimeSpan.FromSeconds(2), LastFileGrace = TimeSpan.FromSeconds(5);
 
     /// <summary>An archiver that finishes no file in this time does not delay a stop any longer.</summary>
     private static readonly TimeSpan ArchiverPatience = TimeSpan.FromSeconds(10);
@@ -28,7 +34,7 @@ internal sealed class ArchiveBacklog(DataDirectory data, PostgresServer server, 
     /// <param name="isCold">The standby may not be on the current timeline yet, and would then replay a returned file.</param>
     public void Continue(bool isPrimary, bool isCold)
     {
-        if (_work.IsCompleted) _work = RunAsync(isPrimary ? FeedArchiverAsync : token => ArchiveKeptAsync(isCold, token), _interrupt.Token);
+        if (_work.IsCompleted) _work = RunAsync(isPrimary ? FeedArchiverAsync : token => RescueAsync(isCold, token), _interrupt.Token);
     }
 
     /// <summary>Ends the work in progress, before the role or the data changes.</summary>
@@ -37,6 +43,20 @@ internal sealed class ArchiveBacklog(DataDirectory data, PostgresServer server, 
         await _interrupt.CancelAsync();
         await _work;
         _interrupt = new CancellationTokenSource();
+    }
+
+    /// <summary>Ends a former primary's archiver between two files, because many commands refuse to repeat one.</summary>
+    /// <param name="since">The time at which the rest of the server had shut down.</param>
+    public async Task EndArchiverAsync(long since, CancellationToken cancellationToken)
+    {
+        await server.WaitForExitAsync(ArchiverGrace - run.Time.GetElapsedTime(since), cancellationToken);
+        while (server.IsRunning && run.Time.GetElapsedTime(since) < ArchiverGrace + LastFileGrace)
+        {
+            archive.PostponeBacklog();
+            await server.WaitForExitAsync(PostgresServer.PollInterval, cancellationToken);
+        }
+
+        await server.KillArchiverAsync(cancellationToken);
     }
 
     /// <summary>Lets the archiver of a primary that has shut down finish, because the copy may not start again.</summary>
@@ -72,16 +92,9 @@ internal sealed class ArchiveBacklog(DataDirectory data, PostgresServer server, 
 
     private async Task FeedArchiverAsync(CancellationToken cancellationToken)
     {
-        foreach (var name in kept.ListUnarchived())
-        {
-            kept.Return(name);
-            kept.Discard(name);
-        }
-
         var timeline = data.Timeline;
         var inherited = archive.ListReady().FindAll(name => LogPositions.GetTimeline(name) < timeline);
-        if (inherited.Count == 0 && _promotedAt is null) return;
-        if (await archive.ReadRestoreCommandAsync(cancellationToken) is { } restore)
+        if ((inherited.Count > 0 || _promotedAt is not null) && await archive.ReadRestoreCommandAsync(cancellationToken) is { } restore)
         {
             if (_promotedAt is { } fork) await MarkMissingAsync(restore, fork, cancellationToken);
 
@@ -95,6 +108,7 @@ internal sealed class ArchiveBacklog(DataDirectory data, PostgresServer server, 
         }
 
         _promotedAt = null;
+        await ArchiveKeptAsync(isPrimary: true, cancellationToken);
     }
 
     /// <summary>Marks the received segments after the last one that the archive has. Only a restore can show which that is.</summary>
@@ -111,7 +125,7 @@ internal sealed class ArchiveBacklog(DataDirectory data, PostgresServer server, 
     }
 
     /// <summary>A standby has no archiver, and recycles what it has not archived as the primary.</summary>
-    private async Task ArchiveKeptAsync(bool isCold, CancellationToken cancellationToken)
+    private async Task RescueAsync(bool isCold, CancellationToken cancellationToken)
     {
         var written = data.WrittenTimeline;
         foreach (var name in archive.ListReady().Where(name => LogPositions.GetTimeline(name) <= written))
@@ -120,22 +134,38 @@ internal sealed class ArchiveBacklog(DataDirectory data, PostgresServer server, 
             kept.KeepUnarchived([name]);
         }
 
-        if (isCold || kept.ListUnarchived() is not [_, ..] names) return;
-        var restore = await archive.ReadRestoreCommandAsync(cancellationToken);
+        if (!isCold) await ArchiveKeptAsync(isPrimary: false, cancellationToken);
+    }
+
+    /// <summary>The keeper runs the command itself, so that a file which is refused holds up no other.</summary>
+    private async Task ArchiveKeptAsync(bool isPrimary, CancellationToken cancellationToken)
+    {
+        if (kept.ListUnarchived() is not [_, ..] names) return;
+        var (restore, command) =
+            (await archive.ReadRestoreCommandAsync(cancellationToken), await archive.ReadArchiveCommandAsync(cancellationToken));
+        var (failure, failures) = ((string?)null, 0);
         foreach (var name in names)
         {
-            if (restore is null || !await archive.ContainsAsync(restore, name, cancellationToken))
+            try
             {
-                var command = await archive.ReadArchiveCommandAsync(cancellationToken)
-                    ?? throw new ResourceException($"there is no archive_command; if that is intended, empty {kept.Unarchived}");
-                kept.Return(name);
-                await archive.StoreAsync(command, name, cancellationToken);
-                archive.MarkDone(name);
-            }
+                if (restore is null || !await archive.ContainsAsync(restore, name, cancellationToken))
+                {
+                    if (command is null && !isPrimary) throw new ResourceException("there is no archive_command");
+                    kept.Return(name);
+                    if (command is null) archive.MarkReady(name);   // for an archive_library
+                    else await archive.StoreAsync(command, name, cancellationToken);
+                }
 
-            kept.Discard(name);
+                kept.Discard(name);
+            }
+            catch (ResourceException e)
+            {
+                failure ??= $"{e.Message}; if the archive has or does not need it, delete {Path.Join(kept.Unarchived, name)}";
+                if (++failures == FailuresMax) break;
+            }
         }
 
+        if (failure is not null) throw new ResourceException(failure);
         run.Log($"archived {names.Count} WAL files from before a promotion");
     }
 }

@@ -19,6 +19,9 @@ internal sealed class DataDirectory(string path, OwnedFiles files, ulong stateId
     /// <summary>The resource's <c>parameters</c>, which <see cref="ManagedFile"/> includes.</summary>
     public const string ParametersFile = $"{UncopiedPrefix}membership.parameters.conf";
 
+    /// <summary>Ends the name of a file in <c>archive_status</c> that is hidden from the archiver until the next start.</summary>
+    public const string PostponedSuffix = ".postponed";
+
     private const int StateOffset = 16;
     private const string MarkerName = "membership.json";
     private const string StateIdName = "membership.state";
@@ -172,6 +175,9 @@ internal sealed class DataDirectory(string path, OwnedFiles files, ulong stateId
     {
         if (asPrimary) files.Delete(GetPath(StandbySignal));
         else RequireStandby();
+        var status = GetPath("pg_wal/archive_status");
+        foreach (var name in files.List(status).Where(static name => name.EndsWith(PostponedSuffix, StringComparison.Ordinal)))
+            files.Run(() => File.Move($"{status}/{name}", $"{status}/{name[..^PostponedSuffix.Length]}", overwrite: true));
         var timeline = Timeline;
         var strayHistory = files.List(GetPath("pg_wal"))
             .Where(static name => name.EndsWith(".history", StringComparison.Ordinal))

@@ -20,11 +20,12 @@ internal sealed partial class DataRewriter(
 
     /// <inheritdoc cref="StreamAsync"/>
     /// <param name="isEndRecorded">The control file shows that the WAL passes the fork, or a checkpoint can make it show that.</param>
-    public async Task<string?> RewindAsync(ulong fork, ulong end, bool isEndRecorded, CancellationToken cancellationToken)
+    /// <param name="isAsync">No commit ever waits for this copy.</param>
+    public async Task<string?> RewindAsync(ulong fork, ulong end, bool isEndRecorded, bool isAsync, CancellationToken cancellationToken)
     {
         await upstream.WaitUntilOpenAsync(cancellationToken);
         var obstacle = !isEndRecorded ? "a rewind would overlook the end of its WAL"
-            : !await upstream.WaitForSessionAsync(wait => report(wait, null), cancellationToken)
+            : !await upstream.WaitForSessionAsync(isAsync, wait => report(wait, null), cancellationToken)
                 ? "commits that wait for this copy leave no connection for a rewind"
             : null;
         await SaveAsync(cancellationToken);
@@ -59,6 +60,7 @@ internal sealed partial class DataRewriter(
         // The rewind has brought the primary's marker, and its list of the files that it has to archive.
         data.WriteMarker(marker);
         archive.ListReady().ForEach(archive.MarkDone);
+        foreach (var name in data.Segments.Where(name => !IsOfPrimary(name))) data.Files.Delete(data.GetPath($"pg_wal/{name}"));
         var evidence = await StreamAsync(cancellationToken);
         if (evidence is null) data.WriteMarker(marker with { IsIncomplete = false });
         return evidence;
@@ -93,12 +95,15 @@ internal sealed partial class DataRewriter(
     /// <summary>Keeps the files that the archive lacks, and the names of the clients' slots that the primary lacks.</summary>
     private async Task SaveAsync(CancellationToken cancellationToken)
     {
-        if (!Marker.IsIncomplete) kept.KeepUnarchived(archive.ListReady());
+        if (!Marker.IsIncomplete) kept.KeepUnarchived(archive.ListReady().FindAll(IsOfPrimary));
         var slots = data.Files.List(data.GetPath("pg_replslot"))
             .Where(static name => !name.StartsWith(ReplicationNames.Prefix, StringComparison.Ordinal)).ToList();
         if (slots.Count > 0 && slots.Except(await upstream.ListSlotsAsync(cancellationToken)).ToList() is [_, ..] lost)
             kept.KeepSlotNames(lost);
     }
+
+    /// <summary>A file of a timeline that the primary never had would pass for the copy's newest.</summary>
+    private bool IsOfPrimary(string name) => LogPositions.GetTimeline(name) <= upstream.History.Last.Id;
 
     private Task<string> RunWithProgressAsync(string activity, string program, string[] arguments, CancellationToken cancellationToken)
     {

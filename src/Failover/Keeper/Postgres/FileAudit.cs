@@ -13,6 +13,7 @@ internal sealed class FileAudit(DataDirectory data)
     {
         if (FileStatus.Read(data.Path) is not { } directory) return null;
         if ((directory.Mode & (GroupWrite | Others)) != 0) return $"it would not start again, because {data.Path} needs mode 0700 or 0750";
+        if ((directory.Mode & OwnerWrite) == 0) return $"it could not be promoted, because {data.Path} needs mode 0700 or 0750";
 
         // OwnedFiles lacks the supplementary groups, through which Debian's server reaches its key.
         if (keyFile.Length > 0 && !IsValidKey(FileStatus.Read(Path.Combine(data.Path, keyFile)), directory.Owner))

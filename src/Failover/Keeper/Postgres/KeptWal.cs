@@ -39,12 +39,12 @@ internal sealed class KeptWal(string copyName, DataDirectory data, WalArchive ar
     public List<string> ListUnarchived() =>
         [.. data.Files.List(Unarchived).Where(static name => Path.GetExtension(name) != ".new").Order(StringComparer.Ordinal)];
 
-    /// <summary>Puts a kept file back into <c>pg_wal</c>, and marks it for archiving.</summary>
+    /// <summary>Puts a kept file back into <c>pg_wal</c>, where the server's archiver ignores it.</summary>
     public void Return(string name)
     {
         var target = data.GetPath($"pg_wal/{name}");
+        archive.MarkDone(name);
         if (!data.Files.Exists(target)) data.Files.Copy(Path.Join(Unarchived, name), target);
-        archive.MarkReady(name);
     }
 
     public void Discard(string name) => data.Files.Delete(Path.Join(Unarchived, name));
@@ -52,12 +52,16 @@ internal sealed class KeptWal(string copyName, DataDirectory data, WalArchive ar
     /// <summary>Keeps the segments with the writes that the new primary lacks. No client was told that those were committed.</summary>
     public void KeepDiverged(ulong fork, ulong end)
     {
-        if (end <= fork) return;
-        var segmentBytes = data.SegmentBytes;
+        var (segmentBytes, range) = (data.SegmentBytes, string.Create(CultureInfo.InvariantCulture, $"from-{fork:X}-to-{end:X}"));
+
+        // A repeated attempt must not push out what earlier rewinds have kept.
+        if (end <= fork || data.Files.List(Home).Any(name => data.Files.Exists(Path.Join(Home, name, range)))) return;
         var target = string.Create(CultureInfo.InvariantCulture, $"{RewoundPrefix}{time.GetUtcNow():yyyyMMdd-HHmmss}");
         var diverged = data.Segments
             .Where(name => LogPositions.GetStart(name, segmentBytes) is var at && at < end && at + segmentBytes > fork);
+        CreateDirectory(target);
         Keep([.. diverged], target);
+        data.Files.Write(Path.Join(Home, target, range), "");
         log($"{end - fork} bytes of WAL that the primary does not have are kept in {Home}/{target}");
         var earlier = data.Files.List(Home).Where(static name => name.StartsWith(RewoundPrefix, StringComparison.Ordinal));
         foreach (var name in earlier.Order(StringComparer.Ordinal).SkipLast(RewindsKept)) data.Files.DeleteDirectory(Path.Join(Home, name));

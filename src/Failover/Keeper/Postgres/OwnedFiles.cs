@@ -119,7 +119,15 @@ internal sealed class OwnedFiles(string user)
     /// <summary>Renames a directory or a file.</summary>
     public void Move(string from, string to) => Run(() =>
     {
-        Directory.Move(from, to);
+        try
+        {
+            Directory.Move(from, to);
+        }
+        catch (IOException e)
+        {
+            throw new IOException($"cannot rename {from} to {to}: {e.Message}", e);
+        }
+
         AtomicFile.FlushParentDirectory(to);
     });
 

@@ -11,9 +11,6 @@ internal sealed class PostgresData : IReplicatedData
     private static readonly TimeSpan SteadyInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan ChangingInterval = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>How long a former primary's archiver may keep it from becoming a standby.</summary>
-    private static readonly TimeSpan ArchiverGrace = TimeSpan.FromSeconds(3);
-
     private readonly RunContext _run;
     private readonly KeeperServices _services;
     private readonly PostgresSettings _settings;
@@ -153,8 +150,9 @@ internal sealed class PostgresData : IReplicatedData
         BecomePrimary().VerifyAsync(waitSet, copy, cancellationToken);
 
     public async Task FollowAsync(
-        CopyAction action, uint primary, ulong branch, Action<CopyObservation> report, CancellationToken cancellationToken)
+        KeeperCommand.OrderCopy order, uint primary, Action<CopyObservation> report, CancellationToken cancellationToken)
     {
+        var (action, branch) = (order.Action, order.Branch);
         if (_services.Node.Cluster.Nodes.FirstOrDefault(node => node.Id == primary)?.Addresses is not { Count: > 0 } addresses)
             throw new ResourceException($"the address of node {_run.GetNodeName(primary)} is not known");
         if (_state is Unopened && action != CopyAction.Rebuild) Diverge("it is a database of its own, which no cluster has opened");
@@ -177,7 +175,7 @@ internal sealed class PostgresData : IReplicatedData
         var plan = await follower.PlanAsync(action, cancellationToken);
         if (plan.Step == FollowStep.Stay) Diverge(plan.Reason);
         _state = standby with { Divergence = null };
-        await follower.CarryOutAsync(plan, action, cancellationToken);
+        await follower.CarryOutAsync(plan, action, order.IsAsync, cancellationToken);
     }
 
     public Task DiscardReplacedAsync(CancellationToken cancellationToken) =>
@@ -294,7 +292,7 @@ internal sealed class PostgresData : IReplicatedData
     private async Task EndArchivingAsync(CancellationToken cancellationToken)
     {
         if (_state is not Archiving { Since: var since }) return;
-        await _server.EndArchiverAsync(ArchiverGrace - _run.Time.GetElapsedTime(since), cancellationToken);
+        await _backlog.EndArchiverAsync(since, cancellationToken);
         _state = new Standby();
     }
 

@@ -32,7 +32,7 @@ internal sealed class PostgresFollower(
         return plan;
     }
 
-    public async Task CarryOutAsync(FollowPlan plan, CopyAction action, CancellationToken cancellationToken)
+    public async Task CarryOutAsync(FollowPlan plan, CopyAction action, bool isAsync, CancellationToken cancellationToken)
     {
         var evidence = plan.Step == FollowStep.Stream ? await StreamAsync(plan.Fork, cancellationToken) : plan.Reason;
         if (evidence is null) return;
@@ -40,7 +40,7 @@ internal sealed class PostgresFollower(
         if (plan.Step == FollowStep.Rewind)
         {
             var isEndRecorded = server.IsReady || (await recovery.ReadPositionsAsync(cancellationToken)).RecordedEnd > plan.Fork;
-            evidence = await rewriter.RewindAsync(plan.Fork, _standby?.Received ?? 0, isEndRecorded, cancellationToken);
+            evidence = await rewriter.RewindAsync(plan.Fork, _standby?.Received ?? 0, isEndRecorded, isAsync, cancellationToken);
             if (evidence is null) return;
         }
 

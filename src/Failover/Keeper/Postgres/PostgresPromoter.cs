@@ -77,11 +77,13 @@ internal sealed class PostgresPromoter(
         // The new history file begins with the text of the last one, so it has the note before anybody can read it.
         var parent = data.GetHistoryPath(data.Timeline);
         var text = data.Files.Read(parent);
-        if (isCold()) data.Files.Write(parent, $"{text}{WalHistory.CreateNote(isWriter: data.WrittenTimeline == data.Timeline)}\n");
+        var noted = $"{text}{WalHistory.CreateNote(isWriter: data.WrittenTimeline == data.Timeline)}\n";
+        if (isCold()) data.Files.Write(parent, noted);
         data.Files.Run(() => File.WriteAllBytes(data.GetPath(PromoteSignal), []));
         server.Signal(ProcessCalls.SignalUser1);
         while (!server.IsReady || await replay.ReadAsync(cancellationToken) is not null) await server.PauseAsync(cancellationToken);
         foreach (var (path, history) in archived) data.Files.Write(path, history);
+        if (data.Files.Read(parent) != noted) return;
         if (text is null) data.Files.Delete(parent);
         else data.Files.Write(parent, text);
     }

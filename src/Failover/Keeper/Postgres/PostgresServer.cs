@@ -142,9 +142,8 @@ internal sealed class PostgresServer(
         run.Time.PollUntilAsync(() => !IsRunning, PollInterval, limit, cancellationToken);
 
     /// <summary>Ends a server of which only the archiver is left. A running command is spared, so that it leaves no partial file.</summary>
-    public async Task EndArchiverAsync(TimeSpan grace, CancellationToken cancellationToken)
+    public async Task KillArchiverAsync(CancellationToken cancellationToken)
     {
-        await WaitForExitAsync(grace, cancellationToken);
         if (IsRunning) ProcessFamily.Signal([.. ListChildren("archiver").Select(static child => child.Key)], ProcessCalls.SignalKill);
         await WaitForExitAsync(ForeignSenderWait, cancellationToken);
         if (IsRunning) await StopAsync(TimeSpan.Zero);

@@ -12,6 +12,8 @@ internal sealed class ServerOutput(PostgresSettings settings, OwnedFiles files, 
     private const int TailBytes = 32 * 1024;
     private const UnixFileMode DebianMode = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead;
 
+    private static readonly string[] Levels = ["FATAL:", "PANIC:", "LOG:"];
+
     private ServiceOutput? _output;
     private (string Path, long Start)? _file;
     private string _lastError = "";
@@ -25,7 +27,7 @@ internal sealed class ServerOutput(PostgresSettings settings, OwnedFiles files, 
             var error = ReadTail().LastOrDefault(IsFatal)?.Trim() ?? _lastError;
 
             // Without the time stamp, so that the same error is the same text.
-            var start = Math.Max(error.IndexOf("FATAL:", StringComparison.Ordinal), error.IndexOf("PANIC:", StringComparison.Ordinal));
+            var start = Levels.Max(level => error.IndexOf(level, StringComparison.Ordinal));
             return error.Length > 0 ? $": {ProgramOutput.Quote(error[Math.Max(start, 0)..])}" : "";
         }
     }
@@ -107,7 +109,8 @@ internal sealed class ServerOutput(PostgresSettings settings, OwnedFiles files, 
     }
 
     private static bool IsFatal(string line) =>
-        line.StartsWith("postgres: ", StringComparison.Ordinal)
+        line.StartsWith("postgres: ", StringComparison.Ordinal) || line.Contains(") was terminated by signal", StringComparison.Ordinal)
         || ((line.Contains("FATAL:", StringComparison.Ordinal) || line.Contains("PANIC:", StringComparison.Ordinal))
-            && !line.Contains("the database system is", StringComparison.Ordinal));
+            && !line.Contains("the database system is", StringComparison.Ordinal)
+            && !line.Contains("connection to client lost", StringComparison.Ordinal));
 }

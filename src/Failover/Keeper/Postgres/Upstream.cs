@@ -72,7 +72,7 @@ internal sealed class Upstream(PostgresSettings settings, IReadOnlyList<string> 
 
     /// <summary>Returns true if the primary admits an ordinary session, and false if it does not while its commits wait.</summary>
     /// <exception cref="ResourceException">It admits none now, but serves without this copy.</exception>
-    public async Task<bool> WaitForSessionAsync(Action<string> report, CancellationToken cancellationToken)
+    public async Task<bool> WaitForSessionAsync(bool isAsync, Action<string> report, CancellationToken cancellationToken)
     {
         for (var began = time.GetTimestamp(); time.GetElapsedTime(began) < SessionWait;)
         {
@@ -84,7 +84,7 @@ internal sealed class Upstream(PostgresSettings settings, IReadOnlyList<string> 
             catch (ResourceException e)
             {
                 var wait = $"its rewind needs one of the primary's max_connections: {e.Message}";
-                if (await QueryAsync(Commands, ["SHOW synchronous_standby_names"], cancellationToken) is not [[var names]]
+                if (isAsync || await QueryAsync(Commands, ["SHOW synchronous_standby_names"], cancellationToken) is not [[var names]]
                     || !names.Contains(ReplicationNames.Nobody, StringComparison.Ordinal))
                     throw new ResourceException(wait);
                 report(wait);

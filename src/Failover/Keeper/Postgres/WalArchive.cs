@@ -24,6 +24,17 @@ internal sealed class WalArchive(DataDirectory data, PostgresPrograms programs)
             .Order(StringComparer.Ordinal),
     ];
 
+    /// <summary>Leaves the archiver only the oldest segment, on which it works, and the history files, which it takes first.</summary>
+    public void PostponeBacklog()
+    {
+        var names = ListReady().FindAll(static name => Path.GetExtension(name) != ".history");
+        foreach (var path in names.Skip(1).Reverse().Select(name => data.GetPath($"pg_wal/archive_status/{name}.ready")))
+        {
+            if (!data.Files.Exists(data.GetPath($"pg_wal/archive_status/{names[0]}.ready"))) return;
+            data.Files.Run(() => File.Move(path, path + DataDirectory.PostponedSuffix, overwrite: true));
+        }
+    }
+
     public void MarkReady(string name) => Mark(name, "done", "ready");
 
     public void MarkDone(string name) => Mark(name, "ready", "done");

@@ -66,7 +66,8 @@ internal sealed class CopyFindings(InstanceEntry role, CopySet set, WaitOutlooks
     public (CodedSentence Reason, Outlook Outlook) DescribeBlockedWrites(NodeId primary)
     {
         var missing = set.Copies.Where(copy => !copy.IsReachable || set.GetSyncState(copy) != SyncState.InSync).ToList();
-        List<Remedy> remedies = [.. obstacles.ListRemedies(role, node => missing.Exists(copy => copy.Node == node))];
+        var awaited = missing.FindAll(copy => !set.Replication.Async.Contains(copy.Node));
+        List<Remedy> remedies = [.. obstacles.ListRemedies(role, node => awaited.Exists(copy => copy.Node == node))];
         if (!set.IsCurrent)
             return Describe(
                 $"{WaitSentences.ListNodes(set.Unheard)} may have a newer in-sync record, and is absent or has lost its state directory",
@@ -77,7 +78,7 @@ internal sealed class CopyFindings(InstanceEntry role, CopySet set, WaitOutlooks
             remedies.Add(new Remedy(RemedyKind.LowerMinInSync, Resource: Name));
             return Describe(
                 $"min_in_sync is {set.Replication.MinInSync}, and only the primary is in sync",
-                missing.Find(MayCatchUp) is { } copy ? WaitFor(WaitStep.CatchUp, copy.Node, remedies) : new Outlook.Needs(remedies));
+                awaited.Find(MayCatchUp) is { } copy ? WaitFor(WaitStep.CatchUp, copy.Node, remedies) : new Outlook.Needs(remedies));
         }
 
         if (set is { CanStoreRecord: true, CommitWait: { } wait })
@@ -153,5 +154,5 @@ internal sealed class CopyFindings(InstanceEntry role, CopySet set, WaitOutlooks
 
     private bool MayCatchUp(DataCopy copy) =>
         copy is { IsReachable: true, IsStarted: true, Report: not { State: CopyState.Failed } }
-        && set.GetSyncState(copy) is not (SyncState.Diverged or SyncState.Async);
+        && set.GetSyncState(copy) != SyncState.Diverged;
 }

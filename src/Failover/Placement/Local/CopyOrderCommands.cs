@@ -19,7 +19,10 @@ internal static class CopyOrderCommands
         CopyOrder.Verify verify => new(name, start, number, CopyAction.Verify, verify.RoleStart, ToReference(verify.Copy)),
         CopyOrder.Prepare prepare => new(name, start, number, CopyAction.Prepare, prepare.RoleStart),
         CopyOrder.Follow follow => new(
-            name, start, number, ToAction(follow.Permission), follow.RoleStart, new(follow.Primary.Value, 0), follow.Branch),
+            name, start, number, ToAction(follow.Permission), follow.RoleStart, new(follow.Primary.Value, 0), follow.Branch)
+        {
+            IsAsync = follow.IsAsync,
+        },
         CopyOrder.DiscardReplacedData => new(name, start, number, CopyAction.DiscardReplaced),
         CopyOrder.Notify { Transition: var transition } => new(name, start, number, CopyAction.Notify)
         {

@@ -84,7 +84,8 @@ internal sealed class LocalCopy
             }
         }
 
-        Channel.Send(new CopyOrder.Follow(primary.Node, primary.StartNumber, record.Branch, permission), effects);
+        var isAsync = set.Replication.Async.Contains(_self);
+        Channel.Send(new CopyOrder.Follow(primary.Node, primary.StartNumber, record.Branch, permission, isAsync), effects);
     }
 
     private void Notify(CopySet set, IFailoverEffects effects)

@@ -59,7 +59,7 @@ internal sealed class ObstacleOutlooks(InstanceCatalog catalog, WaitOutlooks wai
             ObstacleKind.HeldElsewhere => [new(RemedyKind.Release, Resource: other)],
             ObstacleKind.RequiredProbeFails or ObstacleKind.RequiredProbePending => [new(RemedyKind.RepairProbedService, node, name)],
             ObstacleKind.NotPromotable => [new(RemedyKind.RepairCopy, node, name)],
-            ObstacleKind.NoReadableSecondary => [new(RemedyKind.RepairCopy, node, other)],
+            ObstacleKind.NoReadableSecondary => [new(RemedyKind.RepairResource, Resource: other)],
             ObstacleKind.NoCopy when FindCopy(other, node) is { } copy => ListRemediesOfCopy(copy),
             _ => [],
         };

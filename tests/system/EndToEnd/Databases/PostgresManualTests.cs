@@ -147,6 +147,7 @@ public sealed class PostgresManualTests(ITestOutputHelper output)
             ($"{Psql} -c \"alter role replicator valid until 'epoch'\"", "has expired",
                 $"{Psql} -c \"alter role replicator valid until 'infinity'\""),
             ($"chmod 755 {DataDirectory}", "needs mode 0700", $"chmod 700 {DataDirectory}"),
+            ($"chmod 500 {DataDirectory}", "needs mode 0700", $"chmod 700 {DataDirectory}"),
             ($"touch {DataDirectory}/notes", "a rewind would fail", $"rm {DataDirectory}/notes"),
             ("fallocate -l 32M /srv/space/filler", "is full", "rm /srv/space/filler"),
         ];

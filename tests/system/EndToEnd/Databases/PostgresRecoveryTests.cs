@@ -122,6 +122,44 @@ public sealed class PostgresRecoveryTests(ITestOutputHelper output)
         Assert.Equal("n2", await cluster.WaitForSyncAsync());
     });
 
+    [PackagedHostFact("databases")]
+    public Task Secondary_that_was_promoted_by_hand_is_rewound_and_can_take_over() => RunAsync(static async (cluster, hosts) =>
+    {
+        var (directory, marker) = (await ReadDirectoryIdAsync(hosts, "n1"), await cluster.ReadMarkerAsync("n1"));
+        await hosts.RunAsync("n1", $"{Psql} -c 'select pg_promote()'");
+        await hosts.RunAsync("n1", $"test \"$(cat {DataDirectory}/membership.json)\" != '{marker.Trim()}'", isRepeated: true);
+        await hosts.RunAsync("n1", $"{Psql} -c 'select status from pg_stat_wal_receiver' | grep -x streaming", isRepeated: true);
+        Assert.Equal("n2", await cluster.WaitForSyncAsync());
+
+        await hosts.RunAsync("n2", "mbr resource restart db@n1");
+        Assert.Equal("n2", await cluster.WaitForSyncAsync());
+        await cluster.MoveAsync("n1");
+
+        Assert.Equal(directory, await ReadDirectoryIdAsync(hosts, "n1"));
+    });
+
+    [PackagedHostFact("databases")]
+    public Task Slow_archive_that_refuses_repeated_files_is_complete_after_a_switchover() => RunAsync(static async (cluster, hosts) =>
+    {
+        const string Archive = "/run/postgresql/archive";
+        foreach (var node in Nodes) await hosts.RunAsync(node, $"install -d -o postgres {Archive}");
+        await ApplyAsync(
+            hosts, $"$a \\      archive_mode: on\\n      archive_command: sleep 1.5; test ! -f {Archive}/%f && cp %p {Archive}");
+        await hosts.RunAsync("n1", "mbr resource restart db");
+        Assert.Equal("n1", await cluster.WaitForSyncAsync());
+        var backlog = await hosts.RunAsync("n1", $"""
+            for i in 1 2 3 4 5 6 7 8; do
+                {Psql} -c "select from pg_logical_emit_message(true, 'a', '')" -c 'select pg_walfile_name(pg_switch_wal())'
+            done | grep .
+            """);
+
+        await cluster.MoveAsync("n2");
+
+        foreach (var segment in backlog.Split('\n', StringSplitOptions.RemoveEmptyEntries))
+            await hosts.RunAsync("n1", $"test -f {Archive}/{segment}", isRepeated: true);
+        await hosts.RunAsync("n1", $"test -z \"$(ls {DataDirectory}.membership-wal/unarchived)\"; mbr status", isRepeated: true);
+    });
+
     /// <summary>Returns a value that a rewind keeps, and a full copy changes.</summary>
     private static Task<string> ReadDirectoryIdAsync(DocumentationTestHosts hosts, string node) =>
         hosts.RunAsync(node, $"stat -c '%i %W' {DataDirectory}/base");
