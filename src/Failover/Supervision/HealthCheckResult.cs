@@ -46,11 +46,10 @@ public static class NoResponsePolicy
 {
     public static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan FailureTimeout = TimeSpan.FromSeconds(5);
-    private static readonly TimeSpan FailureTimeoutWhileAlive = TimeSpan.FromSeconds(30);
 
     /// <param name="attempts">The number of consecutive unanswered queries.</param>
     /// <param name="elapsed">The time since the first of those queries.</param>
-    /// <param name="isAlive">Whether the service still has processes. See <see cref="HealthCheckResult"/>.</param>
+    /// <param name="isAlive">The service still has processes. It then keeps running, because its manager could not stop it either.</param>
     public static bool IsFailure(int attempts, TimeSpan elapsed, bool isAlive = false) =>
-        attempts > 1 && elapsed >= (isAlive ? FailureTimeoutWhileAlive : FailureTimeout);
+        !isAlive && attempts > 1 && elapsed >= FailureTimeout;
 }

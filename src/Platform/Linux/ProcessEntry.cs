@@ -29,7 +29,11 @@ public readonly record struct ProcessEntry(ProcessKey Key, int Parent, int Sessi
     private const int StatBytesMax = 2048;   // 52 fields of at most 20 digits, and the command name
 
     private const uint ExitingFlag = 0x4;            // PF_EXITING
+    private const uint ForkedFlag = 0x40;            // PF_FORKNOEXEC
     private const uint KernelThreadFlag = 0x0020_0000;  // PF_KTHREAD
+
+    /// <summary>Whether the process still runs its parent's program, because it has not called exec.</summary>
+    public bool IsOnlyForked { get; init; }
 
     /// <summary>Reads the entry for a PID. Returns null if there is no such process.</summary>
     public static ProcessEntry? Read(int process)
@@ -51,16 +55,18 @@ public readonly record struct ProcessEntry(ProcessKey Key, int Parent, int Sessi
         fields = fields[..text.Split(fields, ' ', StringSplitOptions.RemoveEmptyEntries)];
         if (fields.Length <= StartTimeField) return null;
         var hasExited = text[fields[StateField]] is "Z" or "X" or "x";
+        var flags = uint.Parse(text[fields[FlagsField]], CultureInfo.InvariantCulture);
         return new ProcessEntry(
             new ProcessKey(process, ulong.Parse(text[fields[StartTimeField]], CultureInfo.InvariantCulture)),
             int.Parse(text[fields[ParentField]], CultureInfo.InvariantCulture),
             int.Parse(text[fields[SessionField]], CultureInfo.InvariantCulture),
             hasExited && int.Parse(text[fields[ThreadsField]], CultureInfo.InvariantCulture) <= 1,
-            !hasExited && (uint.Parse(text[fields[FlagsField]], CultureInfo.InvariantCulture) & (ExitingFlag | KernelThreadFlag)) == 0
+            !hasExited && (flags & (ExitingFlag | KernelThreadFlag)) == 0
                 && fields.Length > EnvironmentEndField
                 // During execve, the code address and the end of the environment are not set yet.
                 && (text[fields[CodeStartField]] is "0"
-                    || !text[fields[EnvironmentEndField]].SequenceEqual(text[fields[EnvironmentStartField]])));
+                    || !text[fields[EnvironmentEndField]].SequenceEqual(text[fields[EnvironmentStartField]])))
+        { IsOnlyForked = (flags & ForkedFlag) != 0 };
     }
 
     /// <summary>Returns the first 15 characters of a process's program name. It is empty if there is no such process.</summary>

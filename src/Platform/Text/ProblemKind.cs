@@ -351,6 +351,12 @@ public sealed record ProblemKind(string Name, IReadOnlyList<ProblemSeverity> Lev
         + "frozen, because any resources that it holds cannot move.",
         "Run `systemctl restart membership-keeper` on that node.");
 
+    public static readonly ProblemKind ServiceManagerSilent = Define("service-manager-silent", [Warning],
+        "systemd on {0} does not respond",
+        "A node's systemd has answered no query for a minute. The cluster chooses other nodes for units. Those that run there keep "
+        + "running, but cannot stop or move.",
+        "Read that node's journal. If systemd does not recover, reset or fence the node.");
+
     public static readonly ProblemKind KeeperVersion = Define("keeper-version", [Note],
         "The keeper and the daemon on a node have different versions. A keeper older than release 0.1.0 is refused.",
         "Run `systemctl restart membership-keeper` on that node. Services keep running; under a refused keeper, until their lease ends.");

@@ -14,7 +14,7 @@ public static class Redaction
     [
         "no-quorum", "partition", "ring-stalled", "ring-forming", "link-down", "link-narrow", "wrong-key",
         "node-lost", "node-frozen", "node-deaf", "node-unheard", "node-held-out", "node-twins", "node-standby", "commands-unknown",
-        "keeper-missing", "keeper-version", "resource-stopped", "resources-differ", "served-twice",
+        "keeper-missing", "keeper-version", "resource-stopped", "resources-differ", "served-twice", "service-manager-silent",
         "disk-full", "disk-low", "disk-failing", "certificate", "clock", "stalls", "client-slow",
         "restart-needed", "upgrade", "versions", "fault-injection", "report-unreadable", "balancer-server-drained",
     ];

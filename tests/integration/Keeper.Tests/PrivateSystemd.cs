@@ -67,6 +67,10 @@ internal sealed class PrivateSystemd : IDisposable
     public (int Code, string Output, string Error) Systemctl(params string[] arguments) =>
         ExternalCommand.Execute(WrapperCommand[0], [.. WrapperCommand[1..], "systemctl", .. arguments]);
 
+    /// <summary>Stops or continues the manager. While it is stopped, every query hangs.</summary>
+    public void SetPaused(bool isPaused) =>
+        _ = ProcessCalls.Kill(_manager.Id, isPaused ? ProcessCalls.SignalStop : ProcessCalls.SignalContinue);
+
     /// <summary>Stops this systemd instance and its units.</summary>
     public void Dispose()
     {

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Globalization;
 using Membership.KeeperContract;
 using Membership.Linux;
@@ -12,6 +13,7 @@ public class UnitSetTests
     private const string Sleeper = "[Service]\nExecStart=/bin/sleep 1000\n";
     private const string Grouping = "[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/true\n";
     private const string WantsWorker = "[Unit]\nWants=worker.service\nAfter=worker.service\n";
+    private const string WithStopCommand = "[Service]\nExecStart=/bin/sh -c 'sleep 1000 & wait'\nExecStop=/bin/touch /run/stopped\n";
     private const string PartOfApp = "[Unit]\nPartOf=app.service\n";
 
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
@@ -122,6 +124,38 @@ public class UnitSetTests
         Assert.Equal(1, host.Execute("test", "-e", "/run/ran"));
     }
 
+    /// <summary>Since version 256, systemd blocks on a command that it spawns in a frozen unit, until that command is killed.</summary>
+    [SystemdFact]
+    public async Task Process_that_enters_a_frozen_unit_is_killed_while_systemd_is_blocked_and_the_stop_command_still_runs()
+    {
+        await using var host = await Host.StartAsync(WithStopCommand);
+        await host.SuspendAsync();
+        using var command = Process.Start("sleep", "1000");
+        await File.WriteAllTextAsync(Path.Combine(host.FindCgroup("app").Path, "cgroup.procs"), $"{command.Id}");
+        host.Systemd.SetPaused(true);
+
+        await host.Daemon.StopResourceAsync("app", 1);
+
+        await command.WaitForExitAsync().WaitAsync(WaitTimeout);
+        host.Systemd.SetPaused(false);
+        await host.Daemon.WaitForStoppedAsync(1);
+        Assert.Equal(0, host.Execute("test", "-e", "/run/stopped"));
+    }
+
+    [SystemdFact]
+    public async Task Frozen_unit_loses_all_its_processes_although_systemd_cannot_be_reached()
+    {
+        await using var host = await Host.StartAsync(WithStopCommand);
+        await host.SuspendAsync();
+        var group = host.FindCgroup("app");
+        Assert.Equal(0, host.Execute("rm", "/run/systemd/private"));
+
+        await host.Daemon.StopResourceAsync("app", 1);
+
+        await Eventually.HoldsAsync("the unit have no process", WaitTimeout, () => !group.HasProcesses);
+        Assert.Equal(0, host.Execute("ln", "-s", "/run/manager/systemd/private", "/run/systemd/private"));
+    }
+
     /// <summary>A private systemd, and a keeper that runs app.service as hold 1 and freezes it when the lease expires.</summary>
     private sealed record Host(PrivateSystemd Systemd, KeeperHarness Keeper, FakeDaemonConnection Daemon) : IAsyncDisposable
     {
@@ -167,6 +201,7 @@ public class UnitSetTests
 
         public async ValueTask DisposeAsync()
         {
+            Systemd.SetPaused(false);
             Systemd.Systemctl("kill", "--signal=SIGKILL", "app", "worker");   // systemd would wait for a frozen unit
             await Daemon.DisposeAsync();
             await Keeper.DisposeAsync();

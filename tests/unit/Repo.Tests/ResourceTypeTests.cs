@@ -11,9 +11,14 @@ public partial class ResourceTypeTests
         from Match found in DescriptorName().Matches(Repository.Read(path))
         select found.Groups[1].Value);
 
-    /// <summary>Comparisons of the same words in another meaning: the parameter ip of a fence agent, and the log format systemd.</summary>
+    /// <summary>
+    /// Comparisons of the same words in another meaning: the parameter ip of a fence agent, and systemd as a log format and as a process.
+    /// </summary>
     private static readonly string[] Homonyms =
-        ["src/Configuration/File/Parsing/SharedFenceDevices.cs", "src/Programs/Daemon/Infrastructure/CommandLine.cs"];
+    [
+        "src/Configuration/File/Parsing/SharedFenceDevices.cs", "src/Programs/Daemon/Infrastructure/CommandLine.cs",
+        "src/Failover/Keeper/Processes/ProcessFamily.cs",
+    ];
 
     private static readonly Regex NameComparison = new(
         $$"""(?:[=!]=|\b(?:is|not|or|case)|Type:|Equals\(|Named\()\s*"(?:{{Names}})"|"(?:{{Names}})"\s*(?:[=!]=|=>|\b(?:when|or)\b)""");

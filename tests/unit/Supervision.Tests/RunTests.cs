@@ -193,6 +193,24 @@ public sealed class RunTests
     }
 
     [Fact]
+    public void Service_outlasts_a_silent_manager_for_as_long_as_it_has_processes()
+    {
+        var unanswered = new HealthCheckResult(Health.NoResponse, "no answer", IsAlive: true);
+        var web = StartHealthy("web");
+        web.Complete(TestAction.Wait);
+
+        for (var check = 0; check < 4; check++)
+        {
+            web.Complete(TestAction.Check, new RunEvent.Checked(unanswered));
+            _host.Tick(30_000);
+        }
+
+        Assert.Null(web.Run.Failure);
+        web.Complete(TestAction.Check, new RunEvent.Checked(unanswered with { IsAlive = false }));
+        Assert.Equal(RunFailureKind.CheckUnanswered, web.Run.Failure);
+    }
+
+    [Fact]
     public void Wait_for_a_package_upgrade_is_reported_as_a_fact()
     {
         var waiting = new RunEvent.Checked(new HealthCheckResult(Health.Transitioning, "waits") { AwaitsPackageUpgrade = true });

@@ -91,6 +91,12 @@ internal sealed class ProcessFamily(string marker, ProcessKey? leader, ControlGr
         }
     }
 
+    /// <summary>Sends SIGSTOP, except to a command that systemd is just spawning.</summary>
+    /// <remarks>Since version 256, systemd uses vfork in the unit's cgroup, and answers nothing until the child has called exec.</remarks>
+    public static void Pause(IEnumerable<ProcessKey> processes) => Signal(
+        processes.Where(static each => ProcessEntry.ReadName(each.Id) != "systemd" || ProcessEntry.Read(each.Id)?.IsOnlyForked != true),
+        ProcessCalls.SignalStop);
+
     private bool IsOwnProgram(ProcessEntry process) =>
         ProcessEntry.ReadName(process.Key.Id) is var name
         && (Programs?.Any(program => name.StartsWith(program, StringComparison.Ordinal)) ?? !HostServers.Contains(name));

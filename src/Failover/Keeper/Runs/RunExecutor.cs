@@ -151,7 +151,7 @@ internal sealed partial class RunExecutor(
         // First, because an adapter may watch until then that its cgroups stay frozen.
         _resource.Find<IObservesLeaseRestored>()?.OnLeaseRestored(expiryCount);
         LeaveSharedCgroupsFrozen();
-        SignalFrozen(ProcessCalls.SignalContinue);
+        ProcessFamily.Signal(ListFrozenProcesses(), ProcessCalls.SignalContinue);
         Thaw();
     }
 
@@ -288,7 +288,7 @@ internal sealed partial class RunExecutor(
     private void SecureFreeze()
     {
         if (!IsFrozen) return;
-        SignalFrozen(ProcessCalls.SignalStop);
+        ProcessFamily.Pause(ListFrozenProcesses());
         _resource.Find<IObservesFreeze>()?.OnFrozen();
     }
 
@@ -299,7 +299,7 @@ internal sealed partial class RunExecutor(
         _frozen.RemoveAll(group => driver.Freezes.Any(freeze => freeze.Cgroup == group.Path));
     }
 
-    private void SignalFrozen(int signal) => ProcessFamily.Signal(_frozen.SelectMany(static group => group.ListProcessKeys()), signal);
+    private IEnumerable<ProcessKey> ListFrozenProcesses() => _frozen.SelectMany(static group => group.ListProcessKeys());
 
     private static IEnumerable<ControlGroup?> FindCgroups(StoredRun facts) => facts.CgroupsToFreeze?.Select(ControlGroup.Find) ?? [];
 

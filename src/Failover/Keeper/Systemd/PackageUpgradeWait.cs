@@ -36,6 +36,9 @@ internal sealed class PackageUpgradeWait(UnitSet units, ServiceCommandRunner com
     /// <summary>Whether an upgrade has stopped the unit, and the unit has not run since.</summary>
     public bool IsActive => _beganAt is not null;
 
+    /// <summary>Whether the wait is active and has not reached its limit.</summary>
+    public bool HasTimeLeft => _beganAt is { } beganAt && run.Time.GetElapsedTime(beganAt) < KeeperEvent.Troubled.PackageUpgradeWaitMax;
+
     public async Task<Step> DecideAsync(ServiceStatus status, CancellationToken cancellationToken)
     {
         // A grouping unit is active without its parts, so an inherited wait ends only with a start.
@@ -44,12 +47,10 @@ internal sealed class PackageUpgradeWait(UnitSet units, ServiceCommandRunner com
         var isInstalling = FileCalls.HasRecordLock(LockPath);
         if (isInstalling) _packages ??= await FindPackagesAsync(cancellationToken);
         if (!IsActive && (!isInstalling || _packages is [])) return Step.None;
-        var beganAt = _beganAt ?? Begin();
+        if (!IsActive) Begin();
 
         // The lock alone is no reason to wait: apt also holds it for other packages, and while needrestart asks its questions.
-        if (isInstalling && run.Time.GetElapsedTime(beganAt) < KeeperEvent.Troubled.PackageUpgradeWaitMax
-            && await HasUnfinishedPackageAsync(cancellationToken))
-            return Step.Wait;
+        if (isInstalling && HasTimeLeft && await HasUnfinishedPackageAsync(cancellationToken)) return Step.Wait;
         _hasStartedUnit = true;
         return Step.StartUnit;
     }
@@ -65,7 +66,7 @@ internal sealed class PackageUpgradeWait(UnitSet units, ServiceCommandRunner com
         ? [$"*/systemd/system/{template}@{Path.GetExtension(unit)}"]
         : [$"*/systemd/system/{unit}", $"/etc/init.d/{Path.GetFileNameWithoutExtension(unit)}"];
 
-    private long Begin()
+    private void Begin()
     {
         try
         {
@@ -76,7 +77,7 @@ internal sealed class PackageUpgradeWait(UnitSet units, ServiceCommandRunner com
             run.Log($"a restarted keeper will not know of the package upgrade: {e.Message}");
         }
 
-        return (_beganAt = run.Time.GetTimestamp()).Value;
+        _beganAt = run.Time.GetTimestamp();
     }
 
     /// <summary>Returns the packages that contain the units, or null if dpkg did not respond.</summary>

@@ -162,7 +162,7 @@ internal sealed class SystemdResource
     };
 
     private HealthCheckResult DescribeFailure(Health health, ServiceStatus status) =>
-        new(health, $"{_unit.Name} {status.Description}", IsAlive: HaveUnitsProcesses || _upgrade.IsActive);
+        new(health, $"{_unit.Name} {status.Description}", IsAlive: HaveUnitsProcesses || _upgrade.HasTimeLeft);
 
     private void StopPartlyFrozenUnits()
     {

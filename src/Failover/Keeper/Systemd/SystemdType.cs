@@ -9,7 +9,7 @@ namespace Membership.Keeper.Systemd;
 internal sealed class SystemdType(KeeperServices services) : IResourceType
 {
     private readonly UnitDropIns _dropIns = new(services.Directory, services.Children, services.Log, services.Time);
-    private readonly UnitScanner _scanner = new(services.Directory, services.Children, services.Log);
+    private readonly UnitScanner _scanner = new(services.Directory, services.Children, services.Log, services.Time);
 
     public ResourceDescriptor Descriptor => ResourceDescriptor.For<SystemdSettings>();
 
@@ -39,7 +39,7 @@ internal sealed class SystemdType(KeeperServices services) : IResourceType
         {
             "not-found" => NotReadyCause.UnitMissing,
             "masked" => NotReadyCause.UnitMasked,
-            _ => null,
+            _ => _scanner.IsManagerSilent ? NotReadyCause.ProbeFails : null,
         })
         {
             RefreshAsync = () => _scanner.RefreshLoadStateAsync(settings.Unit),

@@ -8,17 +8,23 @@ namespace Membership.Keeper.Systemd;
 
 /// <summary>Asks systemd whether units are running, and whether the host can start them by itself. Runs one scan at a time.</summary>
 /// <param name="directory">The keeper's runtime directory.</param>
-internal sealed class UnitScanner(string directory, ChildProcesses children, KeeperLog log)
+internal sealed class UnitScanner(string directory, ChildProcesses children, KeeperLog log, TimeProvider time)
 {
     /// <summary>The time after which systemd counts as unreachable.</summary>
     public static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(10);
 
     private const string AutoStartKind = "starts-by-itself";
 
+    private static readonly ScanWarning SilenceWarning = new("systemd", "manager-silent", "it has not responded for over a minute", "");
+
     private readonly ConcurrentDictionary<string, string> _loadStates = [];
+    private readonly ManagerSilence _silence = new(time);
     private List<ScanWarning> _warnings = [];
     private HashSet<string> _previousNames = [];
     private int _refreshCount;
+
+    /// <inheritdoc cref="ManagerSilence.IsSilent"/>
+    public bool IsManagerSilent => _silence.IsSilent;
 
     /// <summary>Returns the state that the output of <see cref="SystemdService.BuildStatesQuery"/> shows for one unit.</summary>
     public static ScannedState GetState(UnitValues unit) => unit.GetValueOrDefault("ActiveState", "") switch
@@ -62,8 +68,9 @@ internal sealed class UnitScanner(string directory, ChildProcesses children, Kee
         warnings.AddRange(_warnings.Where(warning => !states.ContainsKey(warning.Name) && _previousNames.Contains(warning.Name)));
         foreach (var warning in warnings.Except(_warnings)) log.WriteLine($"{warning.Name}: {warning.Text}. Run: {warning.Command}");
         _warnings = [.. warnings.Distinct().OrderBy(static warning => warning.Name, StringComparer.Ordinal)];
+        var reportsSilence = IsManagerSilent && states.Count + _previousNames.Count > 0;
         _previousNames = [.. states.Keys];
-        return new ScanFindings(states, _warnings);
+        return new ScanFindings(states, reportsSilence ? [SilenceWarning, .. _warnings] : _warnings);
     }
 
     private static IEnumerable<ScanWarning> GetWarnings(
@@ -92,9 +99,13 @@ internal sealed class UnitScanner(string directory, ChildProcesses children, Kee
     private async Task<IReadOnlyList<UnitValues>> QueryAsync(string[] units)
     {
         if (units.Length == 0) return [];
+        var askedAt = time.GetTimestamp();
         var text = await RunAsync(SystemdService.BuildStatesQuery(units));
-        if (text is not null || units.Length == 1 || await RunAsync([SystemdService.SystemctlPath, "show", "--property=Version"]) is null)
-            return UnitProperties.Parse(text ?? "", units.Length);
+        var mayBeRejected = units.Length > 1 || time.GetElapsedTime(askedAt) < QueryTimeout;
+        var isAnswered = text is not null
+            || (mayBeRejected && await RunAsync([SystemdService.SystemctlPath, "show", "--property=Version"]) is not null);
+        if (SystemdService.IsHostBooted) _silence.Record(askedAt, isAnswered);
+        if (text is not null || units.Length == 1 || !isAnswered) return UnitProperties.Parse(text ?? "", units.Length);
 
         // systemd responds, so it rejected a unit name. That must not hide the other units.
         var half = units.Length / 2;

@@ -22,6 +22,9 @@ internal sealed class UnitStopper(UnitSet units, ServiceCommandRunner commands, 
     /// <summary>Serializes <see cref="KillOrPause"/> with the SIGCONT that resumes a stop command.</summary>
     private readonly Lock _gate = new();
     private readonly HashSet<string> _interrupted = [];
+
+    /// <summary>The units that were frozen at a kill, and so have no external workload. Protected by <see cref="_gate"/>.</summary>
+    private readonly HashSet<string> _wereFrozen = [];
     private long _startedAt;
     private long? _stopBeganAt;
 
@@ -59,6 +62,7 @@ internal sealed class UnitStopper(UnitSet units, ServiceCommandRunner commands, 
     }
 
     /// <summary>Immediately kills or pauses the units' processes, without querying systemd.</summary>
+    /// <remarks>Of a frozen unit, only the main process is paused. systemd may be blocked on a command that it has spawned there.</remarks>
     public void KillOrPause()
     {
         lock (_gate)
@@ -66,7 +70,12 @@ internal sealed class UnitStopper(UnitSet units, ServiceCommandRunner commands, 
             foreach (var report in units.Members)
             {
                 if (report.NeedsSigterm || report.FindCgroup() is not { } group) continue;
-                ProcessFamily.Signal(group.ListProcessKeys(), report.NeedsStopCommands ? ProcessCalls.SignalStop : ProcessCalls.SignalKill);
+                var isFrozen = group.IsFrozen;
+                if (isFrozen) _wereFrozen.Add(report.Name);
+                var byPause = group.ListProcessKeys()
+                    .ToLookup(process => report.NeedsStopCommands && (!isFrozen || process.Id == report.MainPid));
+                ProcessFamily.Pause(byPause[true]);
+                ProcessFamily.Signal(byPause[false], ProcessCalls.SignalKill);
             }
         }
     }
@@ -101,7 +110,13 @@ internal sealed class UnitStopper(UnitSet units, ServiceCommandRunner commands, 
             var (unit, group) = (earlier.Name, earlier.FindCgroup());
             List<ProcessEntry> processes =
                 [.. (group?.ListProcessKeys() ?? []).Select(static key => ProcessEntry.Read(key.Id)).OfType<ProcessEntry>()];
-            if (await units.RefreshAsync(earlier) is not { } report || (report.NeedsSigterm && !report.IsInactiveOrFailed)) continue;
+            if (await units.RefreshAsync(earlier) is not { } report)
+            {
+                KillMainIfFrozenBefore(earlier, processes);
+                continue;
+            }
+
+            if (report.NeedsSigterm && !report.IsInactiveOrFailed) continue;
             if (report.ActiveState == "activating") _interrupted.Add(unit);
             var protectStopCommands = report.NeedsStopCommands || (report.StopCommandPid != 0 && !report.IsService);
             SignalUnitProcesses(report, processes, protectStopCommands);
@@ -164,6 +179,16 @@ internal sealed class UnitStopper(UnitSet units, ServiceCommandRunner commands, 
             !family.Contains(each.Key.Id) && (each.Key.Id == leader || each.Session == leader || family.Contains(each.Parent));
         while (leader != 0 && processes.FindIndex(IsNew) is >= 0 and var next) family.Add(processes[next].Key.Id);
         return family;
+    }
+
+    /// <summary>The end of a frozen unit does not wait for an unresponsive systemd, even if that skips its stop commands.</summary>
+    private void KillMainIfFrozenBefore(SystemdUnitSnapshot report, List<ProcessEntry> processes)
+    {
+        lock (_gate)
+        {
+            if (!_wereFrozen.Contains(report.Name)) return;
+            ProcessFamily.Signal(processes.Select(static each => each.Key).Where(key => key.Id == report.MainPid), ProcessCalls.SignalKill);
+        }
     }
 
     private void SignalUnitProcesses(SystemdUnitSnapshot report, List<ProcessEntry> processes, bool protectStopCommands)

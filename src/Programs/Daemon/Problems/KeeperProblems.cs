@@ -117,6 +117,9 @@ internal static class KeeperProblems
             "hook-failed" => new Problem(
                 ProblemKind.HookFailed, $"{finding.Name}:{self}", text,
                 $"Check on {self} that the command has done its work, and correct it or its exit code."),
+            "manager-silent" => new Problem(
+                ProblemKind.ServiceManagerSilent, self, $"{text} No unit can start or stop there. Those that run keep running.",
+                $"Read the journal of {self}. If systemd does not recover, reset or fence that node."),
             "firewall-drops" => new Problem(
                 ProblemKind.FirewallDrops, $"{finding.Name}:{self}", text,
                 $"Change the firewall of {self} accordingly, and reload it."),

@@ -294,6 +294,18 @@ public sealed class ProblemDetectorsTests
     }
 
     [Fact]
+    public void Silent_service_manager_is_a_warning_about_its_node()
+    {
+        ScanWarning[] warnings = [new("systemd", "manager-silent", "it has not responded for over a minute", "")];
+
+        var problem = Assert.Single(new ProblemFactsBuilder(3)
+            .DetectProblems(facts => facts with { Keeper = new KeeperFacts(true, DaemonVersion.Text) { ScanWarnings = warnings } }));
+
+        Assert.Equal(("service-manager-silent:n1", ProblemLevel.Warning), (problem.Id, problem.Level));
+        Assert.StartsWith("systemd on n1: it has not responded for over a minute.", problem.Text, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void Resource_running_on_two_nodes_is_reported_with_both_nodes()
     {
         var web = ProblemFactsBuilder.CreateResourceStatus(ResourceState.Running) with
