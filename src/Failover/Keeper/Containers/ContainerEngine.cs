@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
 using Membership.Keeper.Processes;
+using Membership.Keeper.Systemd;
 using Membership.Linux;
 
 namespace Membership.Keeper.Containers;
@@ -48,11 +49,14 @@ internal sealed partial class ContainerEngine(
     }
 
     /// <summary>Creates a container without starting it, and returns its ID.</summary>
-    public async Task<string> CreateAsync(string name, ContainerSettings settings, TimeSpan timeout, CancellationToken cancellationToken)
+    /// <param name="stopTimeout">The timeout for a stop that the engine or systemd begins.</param>
+    public async Task<string> CreateAsync(
+        string name, ContainerSettings settings, TimeSpan stopTimeout, TimeSpan timeout, CancellationToken cancellationToken)
     {
+        // The operator's arguments follow the defaults, and so override them.
         string[] arguments =
         [
-            "create", "--pull=never",
+            "--pull=never", $"--stop-timeout={FormatSeconds(stopTimeout)}",
             .. (settings.Environment ?? new Dictionary<string, string>()).Select(static each => $"--env={each.Key}={each.Value}"),
             .. (settings.Volumes ?? []).Select(static volume => $"--volume={volume}"),
             .. (settings.Ports ?? []).Select(static port => $"--publish={port}"),
@@ -61,7 +65,9 @@ internal sealed partial class ContainerEngine(
             // An option that lacks its value consumes the next argument, so the label comes before the options that matter.
             $"--label=membership.resource={name}", $"--name={name}", "--restart=no", settings.Image, .. settings.Command ?? [],
         ];
-        var text = await RunAsync(arguments, timeout, cancellationToken);
+        var text = program.Name == "podman" && SystemdService.IsHostBooted && Environment.IsPrivilegedProcess
+            ? await CreateInSystemSliceAsync(arguments, timeout, cancellationToken)
+            : await RunAsync(["create", .. arguments], timeout, cancellationToken);
         return CreatedId().Matches(text) is [.., var id]
             ? id.Value
             : throw new ResourceException($"{program.Name} create did not print the container's ID{QuoteLastLine(text)}");
@@ -77,8 +83,7 @@ internal sealed partial class ContainerEngine(
 
     /// <summary>Sends the container its stop signal, which the image may define, and waits until it has exited.</summary>
     public Task StopAsync(string id, TimeSpan timeout, CancellationToken cancellationToken) =>
-        RunAsync(
-            ["stop", "-t", Math.Ceiling(timeout.TotalSeconds).ToString(CultureInfo.InvariantCulture), id], timeout, cancellationToken);
+        RunAsync(["stop", "-t", FormatSeconds(timeout), id], timeout, cancellationToken);
 
     /// <summary>Removes a container. After that, the engine cannot start it, even on a request that was already under way.</summary>
     public async Task RemoveAsync(string id, TimeSpan timeout, CancellationToken cancellationToken)
@@ -87,6 +92,20 @@ internal sealed partial class ContainerEngine(
         if (!status.IsSuccess && (await ListAsync(timeout, cancellationToken)).Values.Contains(id))
             throw new ResourceException($"{program.Name} rm {status}{QuoteLastLine(text)}");
     }
+
+    /// <summary>At a shutdown, systemd stops podman's default, <c>machine.slice</c>, without waiting for the cluster.</summary>
+    /// <remarks>Other cgroup managers than systemd refuse a slice. Asking first would delay every failover.</remarks>
+    private async Task<string> CreateInSystemSliceAsync(string[] arguments, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        var (status, text) = await TryRunAsync(["create", "--cgroup-parent=system.slice", .. arguments], timeout, cancellationToken);
+        if (status.IsSuccess) return text;
+        var (_, manager) = await TryRunAsync(["info", "--format", "manager {{.Host.CgroupManager}}"], timeout, cancellationToken);
+        return manager.Split('\n').Contains("manager cgroupfs")
+            ? await RunAsync(["create", .. arguments], timeout, cancellationToken)
+            : throw new ResourceException($"{program.Name} create {status}{QuoteLastLine(text)}");
+    }
+
+    private static string FormatSeconds(TimeSpan time) => Math.Ceiling(time.TotalSeconds).ToString(CultureInfo.InvariantCulture);
 
     private async Task<string> RunAsync(string[] arguments, TimeSpan timeout, CancellationToken cancellationToken)
     {

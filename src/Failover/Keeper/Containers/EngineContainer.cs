@@ -209,7 +209,8 @@ internal sealed class EngineContainer
     {
         try
         {
-            return await Engine.CreateAsync(_name, _settings, StartTimeout, cancellationToken);
+            var stopTimeout = TimeSpan.FromMilliseconds(_run.Record.StopTimeoutMs);
+            return await Engine.CreateAsync(_name, _settings, stopTimeout, StartTimeout, cancellationToken);
         }
         catch (ResourceException)
         {

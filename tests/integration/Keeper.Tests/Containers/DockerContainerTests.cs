@@ -28,8 +28,9 @@ public class DockerContainerTests
         Assert.Empty(docker.Processes);
         Assert.True(File.Exists(docker["goodbye"]));
         Assert.Contains(
-            $"create --pull=never --env=GREETING=$(id) x --env=GOODBYE={docker["goodbye"]} --volume=/tmp:/data:ro --publish=80:8080 "
-            + $"--network=back --memory=1g --label=membership.resource=web --name=web --restart=no wiki /bin/sh -c {Server}",
+            $"create --pull=never --stop-timeout=10 --env=GREETING=$(id) x --env=GOODBYE={docker["goodbye"]} --volume=/tmp:/data:ro "
+            + "--publish=80:8080 --network=back --memory=1g "
+            + $"--label=membership.resource=web --name=web --restart=no wiki /bin/sh -c {Server}",
             docker.Calls);
         Assert.DoesNotContain(" web", ListContainers(docker), StringComparison.Ordinal);
     }
