@@ -11,6 +11,7 @@ namespace Membership.Links;
 public sealed class AesGcmSuite : ICipherSuite
 {
     private readonly LibCrypto? _libCrypto;
+    private readonly bool _hasChaCha;
 
     /// <summary>
     /// Creates the suite and runs a self-test: a message must survive a round trip and must be rejected after one bit is flipped.
@@ -20,12 +21,13 @@ public sealed class AesGcmSuite : ICipherSuite
     {
     }
 
-    internal AesGcmSuite(LibCrypto? libCrypto, bool hasAesInstructions)
+    internal AesGcmSuite(LibCrypto? libCrypto, bool hasAesInstructions, bool allowsChaCha = true)
     {
         _libCrypto = libCrypto;
-        PreferredAlgorithm = hasAesInstructions ? AeadAlgorithm.AesGcm : AeadAlgorithm.ChaCha20Poly1305;
+        _hasChaCha = allowsChaCha && (libCrypto?.Supports(AeadAlgorithm.ChaCha20Poly1305) ?? ChaCha20Poly1305.IsSupported);
+        PreferredAlgorithm = hasAesInstructions || !_hasChaCha ? AeadAlgorithm.AesGcm : AeadAlgorithm.ChaCha20Poly1305;
         SelfTest(AeadAlgorithm.AesGcm);
-        SelfTest(AeadAlgorithm.ChaCha20Poly1305);
+        if (_hasChaCha) SelfTest(AeadAlgorithm.ChaCha20Poly1305);
     }
 
     /// <summary>True if this process calls libcrypto directly instead of using the .NET ciphers.</summary>
@@ -35,6 +37,8 @@ public sealed class AesGcmSuite : ICipherSuite
 
     private static bool HasAesInstructions =>
         System.Runtime.Intrinsics.X86.Aes.IsSupported || System.Runtime.Intrinsics.Arm.Aes.IsSupported;
+
+    public bool IsAvailable(AeadAlgorithm algorithm) => algorithm == AeadAlgorithm.AesGcm || _hasChaCha;
 
     public ICipher Create(ReadOnlySpan<byte> key) => Create(key, AeadAlgorithm.AesGcm);
 

@@ -21,6 +21,9 @@ public interface ICipherSuite
     /// <summary>The algorithm with which this host encrypts its own traffic.</summary>
     AeadAlgorithm PreferredAlgorithm => AeadAlgorithm.AesGcm;
 
+    /// <summary>Whether this host can use an algorithm. FIPS mode has no ChaCha20-Poly1305.</summary>
+    bool IsAvailable(AeadAlgorithm algorithm) => true;
+
     /// <summary>Creates a cipher for a 32-byte key. The caller must dispose the cipher, which zeroes the key.</summary>
     ICipher Create(ReadOnlySpan<byte> key);
 

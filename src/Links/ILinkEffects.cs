@@ -159,8 +159,8 @@ public interface ILinkEffects
     void FrameLimitChanged(int frameBytesMax);
 
     /// <summary>
-    /// Reports that a sender with the cluster key has an incompatible wire version or configuration, and describes both nodes' values.
-    /// Called at most once a minute per peer.
+    /// Reports that a sender with the cluster key has an incompatible wire version, configuration or cipher, and describes both nodes'
+    /// values. Called at most once a minute per peer.
     /// </summary>
     void IncompatiblePeerDetected(NodeId peer, string local, string remote);
 }

@@ -17,6 +17,7 @@ internal sealed unsafe class LibCrypto
     private readonly delegate* unmanaged<nint, byte*, int*, byte*, int, int> _update;
     private readonly delegate* unmanaged<nint, byte*, int*, int> _final;
     private readonly delegate* unmanaged<nint, int, int, void*, int> _control;
+    private readonly delegate* unmanaged<void> _clearErrors;
 
     /// <summary>The library names of OpenSSL 3.x and 1.1, in the order in which they are tried.</summary>
     private static readonly string[] LibraryNames = ["libcrypto.so.3", "libcrypto.so.1.1"];
@@ -31,6 +32,7 @@ internal sealed unsafe class LibCrypto
         _update = (delegate* unmanaged<nint, byte*, int*, byte*, int, int>)NativeLibrary.GetExport(library, "EVP_CipherUpdate");
         _final = (delegate* unmanaged<nint, byte*, int*, int>)NativeLibrary.GetExport(library, "EVP_CipherFinal_ex");
         _control = (delegate* unmanaged<nint, int, int, void*, int>)NativeLibrary.GetExport(library, "EVP_CIPHER_CTX_ctrl");
+        _clearErrors = (delegate* unmanaged<void>)NativeLibrary.GetExport(library, "ERR_clear_error");
     }
 
     /// <summary>The loaded library, or null if libcrypto cannot be loaded.</summary>
@@ -50,6 +52,21 @@ internal sealed unsafe class LibCrypto
         }
         _freeContext(context);
         throw new CryptographicException($"libcrypto could not initialize {algorithm}");
+    }
+
+    /// <summary>Returns whether one of the library's active providers implements the algorithm.</summary>
+    public bool Supports(AeadAlgorithm algorithm)
+    {
+        try
+        {
+            FreeContext(NewContext(algorithm, new byte[KeyRing.KeyBytes], encrypt: true));
+            return true;
+        }
+        catch (CryptographicException)
+        {
+            _clearErrors();   // The thread's error queue is shared with TLS.
+            return false;
+        }
     }
 
     public void FreeContext(nint context) => _freeContext(context);

@@ -140,7 +140,8 @@ public sealed partial class LinkLayer
         var version = GetCommonWireVersion(message);
         var usesNodeIds = version >= WireHeader.FirstVersionWithNodeIds;
         var isEqual = usesNodeIds ? message.RingDigest == _options.RingDigest : message.ConfigurationDigest == _options.ConfigurationDigest;
-        if (version != 0 && isEqual) return true;
+        var hasCipher = _cipherSuite.IsAvailable(message.Algorithm);
+        if (version != 0 && isEqual && hasCipher) return true;
         CountDrop(version != 0 ? DropReason.ConfigurationDiffers : DropReason.UnknownVersion);
         if (peer.IncompatibleReportedAt is { } last && now < last + IncompatibleReportInterval) return false;
         peer.IncompatibleReportedAt = now;
@@ -149,10 +150,12 @@ public sealed partial class LinkLayer
             peer.Node,
             FormatVersions(
                 _options.WireVersionMin, _options.WireVersionMax, _options.ProductVersion, usesNodeIds,
-                usesNodeIds ? _options.RingDigest : _options.ConfigurationDigest),
+                usesNodeIds ? _options.RingDigest : _options.ConfigurationDigest)
+            + (hasCipher ? "" : $", no cipher {message.Algorithm} (as in FIPS mode)"),
             FormatVersions(
                 message.VersionMin, message.VersionMax, peer.ProductVersion, usesNodeIds,
-                usesNodeIds ? message.RingDigest : message.ConfigurationDigest));
+                usesNodeIds ? message.RingDigest : message.ConfigurationDigest)
+            + (hasCipher ? "" : ", and needs that cipher because its CPU has no AES instructions"));
         return false;
     }
 

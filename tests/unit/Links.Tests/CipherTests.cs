@@ -60,6 +60,32 @@ public sealed class CipherTests
         Assert.Equal(AeadAlgorithm.ChaCha20Poly1305, new AesGcmSuite(LibCrypto.Instance, hasAesInstructions: false).PreferredAlgorithm);
     }
 
+    [Fact]
+    public void Hosts_without_ChaCha20_connect_with_AES_GCM_even_without_AES_instructions()
+    {
+        var suite = new AesGcmSuite(LibCrypto.Instance, hasAesInstructions: false, allowsChaCha: false);
+        using var cluster = new TestCluster(2, ciphers: suite);
+
+        cluster.StartAndWaitUntilConnected();
+
+        Assert.Equal(AeadAlgorithm.AesGcm, suite.PreferredAlgorithm);
+    }
+
+    [Fact]
+    public void Peer_that_announces_an_unavailable_cipher_is_reported_and_gets_no_session()
+    {
+        using var cluster = new TestCluster(2, ciphers: new AesGcmSuite(LibCrypto.Instance, hasAesInstructions: true, allowsChaCha: false));
+        cluster.Ciphers = new AesGcmSuite(LibCrypto.Instance, hasAesInstructions: false);
+        cluster.Configure(cluster[2], static options => options);
+
+        cluster.Start();
+        cluster.RunFor(TimeSpan.FromSeconds(2));
+
+        Assert.Contains("no cipher ChaCha20Poly1305", Assert.Single(cluster[1].Incompatibilities).Mine, StringComparison.Ordinal);
+        Assert.Equal(PeerState.Unknown, cluster[1].GetPeerStatus(2).State);
+        Assert.NotEqual(PeerState.Reachable, cluster[2].GetPeerStatus(1).State);
+    }
+
     [Theory]
     [InlineData(CipherBackend.LibCrypto, AeadAlgorithm.AesGcm)]
     [InlineData(CipherBackend.LibCrypto, AeadAlgorithm.ChaCha20Poly1305)]

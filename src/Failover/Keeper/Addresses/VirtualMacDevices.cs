@@ -8,6 +8,9 @@ namespace Membership.Keeper.Addresses;
 /// <param name="directory">The keeper's runtime directory, in which the original settings of the parent interfaces are kept.</param>
 internal sealed class VirtualMacDevices(string directory, InterfaceMonitor interfaces)
 {
+    public const byte EgressHook = 1;   // NF_NETDEV_EGRESS
+    public const int NotSupported = 95;   // EOPNOTSUPP
+
     // rtnetlink(7) and linux/if_link.h
     private const int NewLink = 16, DeleteLink = 17;
     private const int AddressAttribute = 1, NameAttribute = 3, ParentAttribute = 5, InfoAttribute = 18;
@@ -22,6 +25,8 @@ internal sealed class VirtualMacDevices(string directory, InterfaceMonitor inter
     /// <summary>Replies leave through the parent, so a strict reverse path filter would drop every request.</summary>
     private static readonly (string Name, int Value)[] DeviceSettings = [("arp_ignore", 1), ("rp_filter", 2)];
 
+    private static volatile bool _hasEgressHook;
+
     private readonly Lock _gate = new();
     private readonly List<(string Device, string Parent)> _uses = [];
 
@@ -30,8 +35,29 @@ internal sealed class VirtualMacDevices(string directory, InterfaceMonitor inter
     /// <exception cref="ResourceException">The kernel has no egress hook for the guard.</exception>
     public static void RequireKernelSupport()
     {
-        if (Environment.OSVersion.Version < new Version(5, 16))
-            throw new ResourceException($"mac needs Linux 5.16 or later, but this node runs {Environment.OSVersion.Version.ToString(2)}");
+        if (!_hasEgressHook && TryDeviceHook(EgressHook) == NotSupported)
+            throw new ResourceException("mac needs the egress hook of nftables, which this node's kernel lacks. Linux has it since 5.16");
+        _hasEgressHook = true;
+    }
+
+    /// <summary>Asks the kernel whether it would accept a chain at a hook of the netdev family. Returns 0 or an errno.</summary>
+    /// <remarks>The batch has no end, so the kernel checks it and then discards it.</remarks>
+    public static int TryDeviceHook(byte hook)
+    {
+        // linux/netfilter/nfnetlink.h and nf_tables.h
+        const int BatchBegin = 0x10, NewTable = 10 << 8, NewChain = NewTable | 3, Nested = 0x8000;
+        const int Flags = Netlink.RequestFlag | Netlink.CreateFlag;
+        byte[] netdev = [5, 0, 0, 0];
+        static byte[] BuildText(int type, string text) => Netlink.BuildAttribute(type, Encoding.ASCII.GetBytes($"{text}\0"));
+        var table = BuildText(1, "membership_trial");
+        byte[] number = [0, 0, 0, hook], priority = [0, 0, 0, 0];
+        var position = Netlink.BuildAttribute(
+            Nested | 4, Netlink.BuildAttribute(1, number), Netlink.BuildAttribute(2, priority), BuildText(3, "lo"));
+        using var kernel = new Netlink(Netlink.NetfilterProtocol);
+        return kernel.SendAndReceive(
+            Netlink.BuildMessage(BatchBegin, Netlink.RequestFlag, [0, 0, 0, 10]),
+            Netlink.BuildMessage(NewTable, Flags, netdev, table),
+            Netlink.BuildMessage(NewChain, Flags | Netlink.AcknowledgeFlag, netdev, table, BuildText(3, "trial"), position));
     }
 
     /// <summary>Returns the device, and creates it for its first user. Call <see cref="Release"/> later, even after a failure.</summary>

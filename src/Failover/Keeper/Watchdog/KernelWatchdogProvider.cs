@@ -15,7 +15,8 @@ internal sealed class KernelWatchdogProvider : IWatchdogProvider
     {
         if (Environment.GetEnvironmentVariable(DisableVariable) is not null)
             throw new ResourceException($"{path} was not opened because {DisableVariable} is set in the keeper's environment");
-        var descriptor = FileCalls.Open(path, FileCalls.ReadWrite | FileCalls.CloseOnExec, 0);
+        // SELinux lets systemd only write to a watchdog, so its descriptor store would drop a readable descriptor.
+        var descriptor = FileCalls.Open(path, FileCalls.WriteOnly | FileCalls.CloseOnExec, 0);
         return descriptor >= 0
             ? KernelWatchdog.FromDescriptor(descriptor)
             : throw new ResourceException($"cannot open {path}: {DescribeOpenError(Libc.Errno)}");

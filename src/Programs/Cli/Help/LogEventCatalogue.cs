@@ -32,7 +32,8 @@ internal static class LogEventCatalogue
         new("1012", "information", "a link came up"),
         new("1013", "warning", "a link has been down or one-way for at least a second", "check the link's cable, switch and firewall"),
         new("1014", "error",
-            "a node cannot join because its version or its `cluster`, `ring` or link settings differ",
+            "a node cannot join because its version or its `cluster`, `ring` or link settings differ, or because it needs a cipher that "
+            + "[FIPS mode](installation.md#fips-mode) lacks",
             "[use the same settings on all nodes](configuration.md), then restart the node that you corrected"),
         new("1015", "error",
             "two hosts are alternately acting as the same node: a daemon that had been replaced has reappeared",
