@@ -11,7 +11,7 @@ internal static class OtelResourceAttributes
     /// <summary>Returns the resource attributes of a daemon, always in the same order.</summary>
     public static IReadOnlyList<KeyValuePair<string, string>> Create(DaemonIdentity identity) =>
     [
-        new("service.name", Environment.GetEnvironmentVariable("OTEL_SERVICE_NAME") is { Length: > 0 } name ? name : ServiceName),
+        new("service.name", OtelEnvironment.FindServiceName(Environment.GetEnvironmentVariable) ?? ServiceName),
         new("service.version", DaemonVersion.Text),
         new(
             "service.instance.id",

@@ -34,14 +34,14 @@ internal sealed class OtlpExport : IDisposable
             .SetResourceBuilder(resource)
             .AddMeter(DaemonVersion.Product, "System.Runtime")
             .AddReader(new PeriodicExportingMetricReader(
-                new ResultReportingExporter(Configure(new OtlpExporterOptions(), collector, settings.Protocol, "v1/metrics"), onExported),
+                new ResultReportingExporter(Configure(new OtlpExporterOptions(), collector, settings.Protocol, "metrics"), onExported),
                 (int)settings.Interval.TotalMilliseconds, ExportTimeoutMilliseconds))
             .Build();
         if (!settings.Traces) return;
         _traces = Sdk.CreateTracerProviderBuilder()
             .SetResourceBuilder(resource)
             .AddSource(DaemonVersion.Product)
-            .AddOtlpExporter(exporter => Configure(exporter, collector, settings.Protocol, "v1/traces"))
+            .AddOtlpExporter(exporter => Configure(exporter, collector, settings.Protocol, "traces"))
             .Build();
     }
 
@@ -52,10 +52,12 @@ internal sealed class OtlpExport : IDisposable
         _metrics?.Dispose();
     }
 
-    private static OtlpExporterOptions Configure(OtlpExporterOptions exporter, Uri collector, OtlpProtocol protocol, string path)
+    private static OtlpExporterOptions Configure(OtlpExporterOptions exporter, Uri collector, OtlpProtocol protocol, string signal)
     {
         exporter.Protocol = protocol == OtlpProtocol.Grpc ? OtlpExportProtocol.Grpc : OtlpExportProtocol.HttpProtobuf;
-        exporter.Endpoint = protocol == OtlpProtocol.Grpc ? collector : new Uri(collector.AbsoluteUri.TrimEnd('/') + "/" + path);
+        exporter.Endpoint = protocol == OtlpProtocol.Grpc ? collector : new Uri(collector.AbsoluteUri.TrimEnd('/') + "/v1/" + signal);
+        if (OtelEnvironment.FindHeaders(signal.ToUpperInvariant(), Environment.GetEnvironmentVariable) is { } headers)
+            exporter.Headers = headers;
         exporter.TimeoutMilliseconds = ExportTimeoutMilliseconds;
         return exporter;
     }

@@ -34,4 +34,19 @@ public sealed class OtelEnvironmentTests
         Assert.Equal(expected, $"{settings.Otlp} {settings.Protocol} {settings.Interval.Seconds} {settings.Traces}");
         Assert.Equal(settings.Otlp == configuration.Telemetry.Otlp, settings.ExportsMetrics);
     }
+
+    [Theory]
+    [InlineData(null, "site=north, service.name=web%20tier", "web tier")]
+    [InlineData("own", "service.name=other", "own")]
+    [InlineData("", "service.name=,site", null)]
+    [InlineData(null, null, null)]
+    public void Service_name_comes_from_its_own_variable_or_else_from_the_attributes(string? own, string? attributes, string? expected) =>
+        Assert.Equal(expected, OtelEnvironment.FindServiceName(name => name == "OTEL_SERVICE_NAME" ? own : attributes));
+
+    [Theory]
+    [InlineData("tenant=a,key=b==", true)]
+    [InlineData("tenant=a,key", false)]
+    [InlineData("", false)]
+    public void Headers_of_one_signal_apply_only_if_they_are_valid(string text, bool isValid) => Assert.Equal(
+        isValid ? text : null, OtelEnvironment.FindHeaders("METRICS", name => name == "OTEL_EXPORTER_OTLP_METRICS_HEADERS" ? text : null));
 }
