@@ -49,6 +49,7 @@ install -D src/Failover/Keeper/Ocf/Shims/ocf-shim "$files/usr/lib/membership/ocf
 install -D src/Failover/Keeper/Drbd/drbd-fence-peer "$files/usr/lib/membership/drbd-fence-peer"
 install -D -m 644 -t "$files/usr/lib/systemd/system" packaging/systemd/*.{service,target}
 install -D -m 644 packaging/systemd/sysusers.conf "$files/usr/lib/sysusers.d/membership.conf"
+install -D -m 644 -t "$files/usr/lib/firewalld/services" packaging/firewalld/*.xml
 install -d "$files/etc/membership"
 install -D -m 644 -t "$files/usr/share/membership" packaging/schema/membership.schema.json
 (cd packaging/ansible && find membership -type f -exec install -D -m 644 {} "$files/usr/share/ansible/roles/{}" \;)

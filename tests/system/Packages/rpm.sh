@@ -51,7 +51,7 @@ for pair in membership:membership membership-corosync:membership-corosync member
     check "$rpm has the files of the deb" diff <(manifest "$work/deb/$deb") <(manifest "$work/rpm/$rpm")
 done
 for file in bin/mbr sbin/membership{d,-keeper} lib/systemd/system/membership{d,-keeper,-witness}.service \
-    share/membership/membership.schema.json share/man/man8/membership{d,-keeper}.8.gz \
+    lib/firewalld/services/membership{,-witness}.xml share/membership/membership.schema.json share/man/man8/membership{d,-keeper}.8.gz \
     share/doc/membership/{docs/README.md,html/index.html,html/search-index.js}; do
     check "membership has /usr/$file" test -s "$work/rpm/membership/usr/$file"
 done
