@@ -9,7 +9,8 @@ namespace Membership.Keeper;
 /// Runs probes (commands that test whether this node is fit to run a resource) concurrently. The daemon cannot run them, because its
 /// sandbox hides the host's /tmp, home directories and most of the file system.
 /// </summary>
-internal sealed class ProbeRunner(ChildProcesses children, TimeProvider time)
+/// <param name="start">Starts a command, and returns its exit and the action that kills it.</param>
+internal sealed class ProbeRunner(Func<IReadOnlyList<string>, (Task<ExitStatus> Exited, Action Kill)> start, TimeProvider time)
 {
     /// <summary>The maximum number of concurrent probes. Further probes are not run and their result is reported as unknown.</summary>
     private const int ConcurrentProbesMax = 256;
@@ -23,31 +24,54 @@ internal sealed class ProbeRunner(ChildProcesses children, TimeProvider time)
 
     private static readonly string[] ProbeEnvironment = ["PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "LC_ALL=C"];
 
-    private readonly Dictionary<string, Task<bool?>> _runningProbes = [];
+    private readonly Dictionary<string, ProbeRun> _runningProbes = [];
     private int _activeCount;   // The number of running probes, excluding those that timed out.
+
+    /// <param name="Result">Completes at the exit or at the timeout.</param>
+    /// <param name="Exited">Completes at the exit, which follows a timeout with some delay.</param>
+    private sealed record ProbeRun(Task<bool?> Result, Task Exited);
+
+    public ProbeRunner(ChildProcesses children, TimeProvider time)
+        : this(command => Spawn(children, command), time)
+    {
+    }
 
     /// <summary>Runs a probe and sends its result when it exits or times out.</summary>
     /// <param name="from">Receives the result. The result is dropped if the channel is full or closed.</param>
     public async Task HandleAsync(KeeperCommand.Probe probe, ChannelWriter<KeeperEvent> from) =>
         from.TryWrite(new KeeperEvent.ProbeResult(
-            probe.Number, await Run(probe.Command, TimeSpan.FromMilliseconds(Math.Clamp(probe.TimeoutMs, 1, int.MaxValue)))));
+            probe.Number, await RunAsync(probe.Command, TimeSpan.FromMilliseconds(Math.Clamp(probe.TimeoutMs, 1, int.MaxValue)))));
 
-    private Task<bool?> Run(IReadOnlyList<string> command, TimeSpan timeout)
+    /// <summary>A result that was final before the request never answers it, or one slow run would count as two failures.</summary>
+    private async Task<bool?> RunAsync(IReadOnlyList<string> command, TimeSpan timeout)
+    {
+        var requestedAt = time.GetTimestamp();
+        for (var left = timeout; left > TimeSpan.Zero; left = timeout - time.GetElapsedTime(requestedAt))
+        {
+            if (JoinOrStart(command, left, out var earlierExit) is { } result) return await result;
+            await earlierExit.WaitAsync(left, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        return false;
+    }
+
+    /// <summary>Returns null while a run that has timed out is still alive, because a command never runs twice at once.</summary>
+    private Task<bool?>? JoinOrStart(IReadOnlyList<string> command, TimeSpan timeout, out Task earlierExit)
     {
         var name = string.Join('\0', command);
         lock (_runningProbes)
         {
-            // Never run the same command twice at once, even if the first run timed out and cannot be killed.
-            if (_runningProbes.TryGetValue(name, out var earlier)) return earlier;
+            var earlier = _runningProbes.GetValueOrDefault(name);
+            earlierExit = earlier?.Exited ?? Task.CompletedTask;
+            if (earlier is { Exited.IsCompleted: false }) return earlier.Result.IsCompleted ? null : earlier.Result;
             if (Volatile.Read(ref _activeCount) >= ConcurrentProbesMax) return Task.FromResult<bool?>(null);
             try
             {
-                var (process, exited) = children.Start(new SpawnRequest([.. ShellWrapper, .. command], "/", ProbeEnvironment, NullDevice));
+                var (exited, kill) = start(command);
                 Interlocked.Increment(ref _activeCount);
-                var outcome = WaitForResultAsync(process, exited, timeout);
-                _runningProbes.Add(name, outcome);
-                RemoveOnExitAsync(name, exited).LogOnFailure("waiting for a probe to exit");
-                return outcome;
+                var run = _runningProbes[name] = new ProbeRun(WaitForResultAsync(exited, kill, timeout), exited);
+                RemoveOnExitAsync(name, run).LogOnFailure("waiting for a probe to exit");
+                return run.Result;
             }
             catch (ResourceException)
             {
@@ -56,7 +80,13 @@ internal sealed class ProbeRunner(ChildProcesses children, TimeProvider time)
         }
     }
 
-    private async Task<bool?> WaitForResultAsync(ProcessKey process, Task<ExitStatus> exited, TimeSpan timeout)
+    private static (Task<ExitStatus> Exited, Action Kill) Spawn(ChildProcesses children, IReadOnlyList<string> command)
+    {
+        var (process, exited) = children.Start(new SpawnRequest([.. ShellWrapper, .. command], "/", ProbeEnvironment, NullDevice));
+        return (exited, () => _ = ProcessCalls.Kill(-process.Id, ProcessCalls.SignalKill));
+    }
+
+    private async Task<bool?> WaitForResultAsync(Task<ExitStatus> exited, Action kill, TimeSpan timeout)
     {
         try
         {
@@ -64,7 +94,7 @@ internal sealed class ProbeRunner(ChildProcesses children, TimeProvider time)
         }
         catch (TimeoutException)
         {
-            _ = ProcessCalls.Kill(-process.Id, ProcessCalls.SignalKill);
+            kill();
             return false;
         }
         finally
@@ -73,10 +103,12 @@ internal sealed class ProbeRunner(ChildProcesses children, TimeProvider time)
         }
     }
 
-    private async Task RemoveOnExitAsync(string name, Task exited)
+    private async Task RemoveOnExitAsync(string name, ProbeRun run)
     {
-        // Yield, so that the caller has added the entry before it is removed.
-        await exited.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
-        lock (_runningProbes) _runningProbes.Remove(name);
+        await run.Exited;
+        lock (_runningProbes)
+        {
+            if (_runningProbes.GetValueOrDefault(name) == run) _runningProbes.Remove(name);
+        }
     }
 }
