@@ -120,6 +120,29 @@ public class HookTests
     }
 
     [Fact]
+    public async Task Detached_started_command_follows_the_stopped_command_of_the_same_node()
+    {
+        await using var keeper = await KeeperHarness.StartAsync();
+        await using var daemon = await keeper.ConnectDaemonAsync();
+        var told = Path.Combine(keeper.Directory, "told");
+        var slowStop = $"until [ -e {told}.go ] || [ ! -d {keeper.Directory} ]; do sleep 0.01; done; echo backup >>{told}";
+        var stopped = $$""" "stopped":["/bin/sh","-c","{{slowStop}}"],"is_detached":true""";
+        await daemon.StartResourceAsync("web", 1, $"{{{stopped}}}", type: "hook");
+        await daemon.WaitForRunningAsync(1);
+        await daemon.StopResourceAsync("web", 1);
+        await daemon.WaitForStoppedAsync(1);
+
+        await daemon.StartResourceAsync(
+            "web", 2, $$"""{"started":["/bin/sh","-c","echo master >>{{told}}"],"is_detached":true}""", type: "hook");
+        await daemon.StartResourceAsync("other", 3, """{"started":["/bin/true"]}""", type: "hook");
+        await daemon.WaitForRunningAsync(3);
+        await File.WriteAllTextAsync(told + ".go", "");
+
+        await Eventually.HoldsAsync("both commands end", WaitTimeout, () => File.Exists(told) && File.ReadAllLines(told).Length == 2);
+        Assert.Equal(["backup", "master"], File.ReadAllLines(told));
+    }
+
+    [Fact]
     public async Task Running_notification_takes_new_commands_for_its_next_transition()
     {
         await using var keeper = await KeeperHarness.StartAsync();

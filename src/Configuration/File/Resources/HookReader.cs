@@ -25,7 +25,8 @@ internal sealed class HookReader() : ResourceReader(Table)
         new("wait", Flag)
         {
             Meaning = "`false` only starts the commands, like keepalived's notify scripts: nothing waits for them, nothing kills them, and "
-                + "their output is discarded. An edit of them and a brief outage run neither.",
+                + "their output is discarded. An edit of them and a brief outage run neither. If a node gets the hook back, `started` "
+                + "waits until `stopped` has exited or has run for 10 s.",
             Default = true,
         },
         SharedKeys.Environment,

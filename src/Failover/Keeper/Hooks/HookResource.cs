@@ -10,7 +10,7 @@ namespace Membership.Keeper.Hooks;
 /// The <c>hook</c> resource type: runs a command when this node acquires or releases the resources that the hook is colocated with. A
 /// failed command is reported, but does not fail the resource.
 /// </summary>
-internal sealed class HookResource(RunContext run, ChildProcesses children, HookOutputs outputs, HookFailures failures)
+internal sealed class HookResource(RunContext run, ChildProcesses children, HookOutputs outputs, HookFailures failures, DetachedStops stops)
     : IResource, IChangesChecks
 {
     /// <summary>The timeout of the <c>started</c> command, and so the longest that dependent resources wait for the hook.</summary>
@@ -35,10 +35,13 @@ internal sealed class HookResource(RunContext run, ChildProcesses children, Hook
 
     public ProcessKey? MainProcess => null;
 
-    public Task StartAsync(CancellationToken cancellationToken)
+    public async Task StartAsync(CancellationToken cancellationToken)
     {
+        // A stop during this wait runs no command, because the earlier one is still the last.
+        if (_settings.Started is not null && !await stops.WaitAsync(run.Record.Name, cancellationToken))
+            run.Log("its stopped command is still running; the started command no longer waits for it");
         _isStarted = true;
-        return RunCommandAsync(isStarted: true, StartedCommandTimeout, cancellationToken);
+        await RunCommandAsync(isStarted: true, StartedCommandTimeout, cancellationToken);
     }
 
     /// <remarks>An interrupted <c>stopped</c> command is harmless, because the next one reports the same event.</remarks>
@@ -84,7 +87,7 @@ internal sealed class HookResource(RunContext run, ChildProcesses children, Hook
         if ((isStarted ? _settings.Started : _settings.Stopped) is not { } command) return;
         try
         {
-            if (_settings.IsDetached) StartDetached(command, Report);
+            if (_settings.IsDetached) StartDetached(command, isStarted, Report);
             else Report(await RunToEndAsync(command, timeout, cancellationToken));
         }
         catch (ResourceException startError)
@@ -102,9 +105,10 @@ internal sealed class HookResource(RunContext run, ChildProcesses children, Hook
     }
 
     /// <summary>The output is discarded, so that the command and its children do not depend on a keeper that reads it.</summary>
-    private void StartDetached(IReadOnlyList<string> command, Action<string?> onExit)
+    private void StartDetached(IReadOnlyList<string> command, bool isStarted, Action<string?> onExit)
     {
         var (_, exited) = Spawn(command, $"MEMBERSHIP_HOOK={run.Record.Name}", "/dev/null");
+        if (!isStarted) stops.Add(run.Record.Name, exited);
         ReportExitAsync().LogOnFailure($"waiting for a command of {run.Record.Name}");
 
         async Task ReportExitAsync() => onExit(await exited is { IsSuccess: false } status ? $"{command[0]} {status}" : null);
