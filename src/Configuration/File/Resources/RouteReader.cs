@@ -39,7 +39,8 @@ internal sealed class RouteReader() : ResourceReader(Table)
         },
         new("metric", Number(0, uint.MaxValue))
         {
-            Meaning = "The metric. The start fails if the host already has a route to the destination with the same metric.",
+            Meaning = "The metric. If the host has its own route to the destination with the same metric, an IPv4 route goes in front of "
+                + "it, and an IPv6 route fails to start.",
         },
     ])
     {

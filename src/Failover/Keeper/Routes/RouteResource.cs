@@ -28,8 +28,11 @@ internal sealed class RouteResource(RouteSettings settings, InterfaceMonitor int
     public Task StartAsync(CancellationToken cancellationToken)
     {
         NetworkCapabilities.Require();
-        var errno = Add(Netlink.ExclusiveFlag);
-        if (errno == Libc.Eexist && Remove() == 0) errno = Add(Netlink.ExclusiveFlag);   // left by a keeper whose directory is gone
+
+        // An IPv4 route goes in front of the host's own with the same metric. For IPv6, the kernel would spread the traffic over both.
+        var flags = settings.To.Contains(':') ? Netlink.ExclusiveFlag : 0;
+        var errno = Add(flags);
+        if (errno == Libc.Eexist && Remove() == 0) errno = Add(flags);   // left by a keeper whose directory is gone
         _mayExist = errno == 0;
         return _mayExist ? Task.CompletedTask : throw new ResourceException(Describe(errno));
     }
