@@ -137,6 +137,9 @@ public static class ProtocolFeatures
     /// <summary>A receiver of alerts can have a format and a CA file, and can select the ends of incidents.</summary>
     public const uint AlertFormats = ProtocolVersions.V7;
 
+    /// <summary>A virtual IP can have <c>conflict_check: false</c>.</summary>
+    public const uint OptionalConflictCheck = ProtocolVersions.V7;
+
     /// <summary>The daemons ask each other for the output of resources, and report the actions of their web pages.</summary>
     public const uint HostMessages = ProtocolVersions.V7;
 

@@ -1,11 +1,17 @@
+using System.Net;
+using System.Net.NetworkInformation;
+using System.Net.Sockets;
+using Membership.Keeper.Addresses;
 using Membership.KeeperContract;
 
 namespace Membership.Keeper.Tests;
 
-/// <summary>Tests virtual IPs that start together.</summary>
+/// <summary>Tests virtual IPs that start and stop together.</summary>
 [Trait("Depth", "daemons")]
 public class AddressBatchTests
 {
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
+
     [NetworkFact]
     public async Task Addresses_that_fail_leave_the_batch_and_the_others_run()
     {
@@ -47,6 +53,80 @@ public class AddressBatchTests
 
         Assert.DoesNotMatch(@"10\.98\.0\.1\d\d/", network.RunIpCommand(1, "address"));
         Assert.DoesNotContain("membership_", network.RunProgramOnKeeperHost("nft", "list", "ruleset"), StringComparison.Ordinal);
+    }
+
+    [NetworkFact]
+    public async Task Addresses_that_stop_together_reset_their_connections_and_no_others()
+    {
+        const int Port = 5432;
+        using var network = new TwoHostNetwork();
+        await using var keeper = await KeeperHarness.StartAsync(network.KeeperNamespace);
+        await using var daemon = await keeper.ConnectDaemonAsync();
+        string[] addresses = ["10.98.0.100", "10.98.0.101", "fd98::101", "10.98.0.102", "fd98::102"];
+        var starts = addresses.Select(static (each, index) => Start((ulong)index + 1, each)).ToList();
+        await daemon.Connection.SendAllAsync(starts, CancellationToken.None);
+        foreach (var each in starts) await daemon.WaitForRunningAsync(each.StartNumber);
+        using var server = network.CreateOnKeeperHost(static () => TcpListener.Create(Port));
+        server.Start();
+        var clients = addresses.Select(each => network.ConnectFromNeighbour(IPAddress.Parse(each), Port)).ToList();
+        using var staying = await server.AcceptSocketAsync();
+
+        await StopAsync(daemon, starts[1..]);
+
+        foreach (var client in clients[1..])
+            await Assert.ThrowsAsync<SocketException>(() => client.ReceiveAsync(new byte[1]).WaitAsync(WaitTimeout));
+        await staying.SendAsync(new byte[1]);
+        Assert.Equal(1, await clients[0].ReceiveAsync(new byte[1]).WaitAsync(WaitTimeout));
+        clients.ForEach(static client => client.Dispose());
+    }
+
+    [NetworkFact]
+    public async Task Many_virtual_macs_survive_a_firewall_reload_and_a_keeper_restart_and_stop_together()
+    {
+        using var network = new TwoHostNetwork();
+        await using var keeper = await KeeperHarness.StartAsync(network.KeeperNamespace);
+        var starts = Enumerable.Range(100, 50).Select(static each => new KeeperCommand.Start(
+            $"ip{each}", (ulong)each, "ip",
+            $$"""{"address":"10.98.0.{{each}}/24","mac":"02:00:00:00:01:{{each:x2}}","mac_device":"vm.ip{{each}}"}""", 10_000)).ToList();
+        await using (var first = await keeper.ConnectDaemonAsync())
+        {
+            await first.Connection.SendAllAsync(starts, CancellationToken.None);
+            foreach (var each in starts) await first.WaitForRunningAsync(each.StartNumber);
+        }
+
+        network.RunProgramOnKeeperHost("nft", "flush", "ruleset");
+        await keeper.WaitForLogAsync("restored the nftables guard");
+        await keeper.KillKeeperAsync();
+        await keeper.StartKeeperAsync();
+        await using var daemon = await keeper.ConnectDaemonAsync();
+        Assert.True(network.IsReachable("10.98.0.149"));
+        await StopAsync(daemon, starts[1..]);
+
+        var devices = network.RunIpCommand(1, "-o", "link", "show", "type", "macvlan").Trim().Split('\n');
+        Assert.Contains("vm.ip100@", Assert.Single(devices), StringComparison.Ordinal);
+        Assert.True(network.IsReachable("10.98.0.100"));
+    }
+
+    [NetworkFact]
+    public void Transaction_for_500_virtual_macs_fits_and_a_rejected_one_leaves_the_connection_usable()
+    {
+        using var network = new TwoHostNetwork();
+        using var filter = network.CreateOnKeeperHost(static () => new NftablesConnection());
+        var tables = Enumerable.Range(0, 500).Select(static each =>
+            GuardTable.ForMac(new GuardedMac(new PhysicalAddress([2, 0, 0, 0, (byte)(each >> 8), (byte)each]), "l0"), "test")).ToList();
+
+        Assert.NotEqual(0, filter.Commit(GuardTable.BuildTransaction(tables.Select(static table => table.BuildDeleteLease()))));
+        Assert.Equal(0, filter.Commit(GuardTable.BuildTransaction(tables.SelectMany(static table => table.BuildCreate()))));
+        Assert.NotEqual(0, filter.Commit(GuardTable.BuildTransaction([tables[0].BuildDeleteLease(), tables[1].BuildAddLease(1000)])));
+
+        Assert.Equal(tables.Count, filter.ListTables()?.Count(static table => table.Name.StartsWith("test_", StringComparison.Ordinal)));
+    }
+
+    private static async Task StopAsync(FakeDaemonConnection daemon, List<KeeperCommand.Start> starts)
+    {
+        await daemon.Connection.SendAllAsync(
+            [.. starts.Select(static each => new KeeperCommand.Stop(each.Name, each.StartNumber))], CancellationToken.None);
+        foreach (var each in starts) Assert.False((await daemon.WaitForStoppedAsync(each.StartNumber)).Failed);
     }
 
     private static KeeperCommand.Start Start(ulong number, string address, string nic = "l0") =>

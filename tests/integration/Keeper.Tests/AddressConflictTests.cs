@@ -24,8 +24,33 @@ public class AddressConflictTests
 
         Assert.True(stopped is { Failed: true, LeaseEnded: false, Failure: RunFailureKind.AddressInUse });
         Assert.Contains($"by host {network.GetMacAddress(2)}", stopped.Reason, StringComparison.Ordinal);
+        Assert.Contains("conflict_check: false", stopped.Reason, StringComparison.Ordinal);
         Assert.False(network.HasAddress(address));
         Assert.DoesNotContain("membership_", network.RunProgramOnKeeperHost("nft", "list", "ruleset"), StringComparison.Ordinal);
+
+        await daemon.StartResourceAsync("web-ip", 2, $$"""{"address":"{{address}}","skips_conflict_check":true}""", type: "ip");
+        await daemon.WaitForRunningAsync(2);
+        Assert.True(network.HasAddress(address));
+    }
+
+    [NetworkFact]
+    public async Task Cached_answer_counts_only_if_its_host_is_alive()
+    {
+        const string Taken = "10.98.0.101/24", DeadHost = "02:00:00:00:00:99";
+        using var network = new TwoHostNetwork();
+        network.AddAddressToNeighbour(Taken);
+        await using var stale = network.StartArpCache(TwoHostNetwork.VirtualIPv4, DeadHost);
+        await using var staleBesideLiveHost = network.StartArpCache(Taken, DeadHost);
+        await using var keeper = await KeeperHarness.StartAsync(network.KeeperNamespace);
+        await using var daemon = await keeper.ConnectDaemonAsync();
+
+        await daemon.StartVirtualIpAsync(1, TwoHostNetwork.VirtualIPv4);
+        await daemon.StartResourceAsync("taken", 2, $$"""{"address":"{{Taken}}"}""", type: "ip");
+
+        Assert.Contains($"by host {network.GetMacAddress(2)}", (await daemon.WaitForStoppedAsync(2)).Reason, StringComparison.Ordinal);
+        await daemon.WaitForRunningAsync(1);
+        await keeper.WaitForLogAsync($"{DeadHost} claimed 10.98.0.100");
+        Assert.True(network.HasAddress(TwoHostNetwork.VirtualIPv4));
     }
 
     [NetworkTheory]

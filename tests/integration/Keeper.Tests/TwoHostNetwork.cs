@@ -122,6 +122,15 @@ internal sealed partial class TwoHostNetwork : IDisposable
         return host!;   // assigned in the callback above
     }
 
+    /// <summary>Makes the neighbour answer broadcast probes for an IPv4 address with a cached MAC address.</summary>
+    public ArpCache StartArpCache(string address, string cachedMac)
+    {
+        ArpCache? cache = null;
+        var mac = Convert.FromHexString(cachedMac.Replace(":", "", StringComparison.Ordinal));
+        _network.RunInNamespace(2, () => cache = ArpCache.Start(_neighbour, IPAddress.Parse(address.Split('/')[0]), mac));
+        return cache!;   // assigned in the callback above
+    }
+
     /// <summary>Creates listeners on the keeper's host that detect claims on these addresses.</summary>
     public IReadOnlyList<NeighbourChannel> ListenForAddressClaims(IEnumerable<string> addresses)
     {

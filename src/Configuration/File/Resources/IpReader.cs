@@ -37,6 +37,12 @@ internal sealed class IpReader() : ResourceReader(Table)
         {
             Meaning = "Shares the address with other routers by CARP: the settings, or the name of the resource that has them.",
         },
+        new("conflict_check", Flag)
+        {
+            Meaning = "`false` takes the address even if another host answers for it, and reports no conflict. Use it only on a network "
+                + "that [answers for every address](../recipes/cloud-addresses.md).",
+            Default = true,
+        },
         SharedKeys.Health,
         SharedKeys.StartTimeout,
     ])
@@ -52,7 +58,9 @@ internal sealed class IpReader() : ResourceReader(Table)
     {
         var (address, name) = (ReadAddress(map, nodes), ReadInterface(map));
         var startTimeout = CheckSettingsReader.ReadStartTimeoutOfHealthCheck(map);
-        return SettingsJson.Write(new IpSettings(address, name, startTimeout, CheckSettingsReader.ReadHealth(map, startTimeout)));
+        return SettingsJson.Write(new IpSettings(
+            address, name, startTimeout, CheckSettingsReader.ReadHealth(map, startTimeout),
+            SkipsConflictCheck: !map.ReadFlag("conflict_check")));
     }
 
     public override string? AdviseOn(string foreignKey) =>

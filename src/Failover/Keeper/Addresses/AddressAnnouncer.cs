@@ -30,6 +30,11 @@ internal sealed class AddressAnnouncer(
     /// probes, it had the address first.
     /// </summary>
     private static readonly TimeSpan LateReplyWindow = TimeSpan.FromSeconds(1);
+
+    /// <summary>
+    /// A claim is void after this many unicast probes without a reply. A reply to a broadcast proves no live host, because a network with
+    /// ARP suppression gives it from a cache. It leaves unicast probes to the host (RFC 9161).
+    /// </summary>
     private const int VerifyingProbes = 3;
 
     /// <summary>
@@ -60,12 +65,16 @@ internal sealed class AddressAnnouncer(
     private readonly SemaphoreSlim _mustAnnounce = new(0);
     private NeighbourChannel? _neighbours;   // Null if the interface has no MAC address.
     private volatile ConflictClaim? _latestConflictClaim;    // The latest claim by another host.
+    private volatile ConflictClaim? _doubtedClaim;   // The latest claim just after the start.
     private volatile bool _isVerifyingClaim;
     private volatile bool _hasLostConflict;
     private Task? _lateReplyWait;
     private Action _onConflict = static () => { };
 
     private sealed record ConflictClaim(string Mac, long At);
+
+    /// <summary>The network answers for every address, so the address is only announced, and never probed for or defended.</summary>
+    public bool IgnoresClaims { get; init; }
 
     public string? AddressConflict =>
         _latestConflictClaim is { } claim && time.GetElapsedTime(claim.At) < ConflictReportDuration
@@ -103,14 +112,14 @@ internal sealed class AddressAnnouncer(
     public Task ProbeAsync(CancellationToken cancellationToken)
     {
         // The previous master answers for the address until this node advertises.
-        if (_neighbours is null || router.IsDisplacing) return Task.CompletedTask;
+        if (_neighbours is null || IgnoresClaims || router.IsDisplacing) return Task.CompletedTask;
         SendOrLogFailure(static neighbours => neighbours.SendProbe());
         _lateReplyWait = contested.Contains(address) ? Task.Delay(LateReplyWindow, time, cancellationToken) : null;
         return Task.Delay(ProbeReplyTimeout, time, cancellationToken);
     }
 
     /// <summary>Returns true if the probe has left no doubt. Otherwise <see cref="WaitUntilAddressFreeAsync"/> decides.</summary>
-    public bool IsAddressFree() => !contested.Contains(address) && _neighbours?.HasClaim() != true;
+    public bool IsAddressFree() => IgnoresClaims || (!contested.Contains(address) && _neighbours?.HasClaim() != true);
 
     /// <summary>
     /// Waits until no other host responds for the address. The wait is limited to one lease, the longest that a previous owner can respond
@@ -123,17 +132,36 @@ internal sealed class AddressAnnouncer(
         var startedAt = time.GetTimestamp();
         var lease = TimeSpan.FromMilliseconds(guard.RemainingLeaseMs);
         var waitMax = lease < PreviousOwnerWaitMax ? lease : PreviousOwnerWaitMax;
-        for (var isFirst = true; neighbours.TakeConflictingMac() is { } claimant && !router.IsDisplacing; isFirst = false)
+        var claimants = neighbours.TakeConflictingMacs();
+        for (var isFirst = true; claimants.Count > 0 && !router.IsDisplacing; isFirst = false)
         {
-            if (time.GetElapsedTime(startedAt) > waitMax) throw GiveUp(nic, claimant);
-            if (isFirst)
+            var doubted = claimants[^1];
+            claimants = await FindLiveHostsAsync(neighbours, claimants, cancellationToken);
+            if (claimants is not [.., var claimant])
+            {
+                if (isFirst) log($"{doubted} claimed {address}, but answers no unicast probe; taking the address");
+            }
+            else if (time.GetElapsedTime(startedAt) > waitMax && !router.IsDisplacing) throw GiveUp(nic, claimant);
+            else if (isFirst)
                 log($"{address} is still in use by {claimant} on {nic.Name}; waiting up to {waitMax.TotalSeconds:0.#} s for that host to "
                     + $"release it");
-            SendOrLogFailure(each => each.SendProbe());
-            await Task.Delay(GetReplyWait(ProbeRetryInterval), time, cancellationToken);
         }
 
         contested.Remove(address);
+    }
+
+    /// <summary>Probes each claimant by unicast, and returns the hosts that claim the address meanwhile.</summary>
+    private async Task<List<string>> FindLiveHostsAsync(
+        NeighbourChannel neighbours, List<string> claimants, CancellationToken cancellationToken)
+    {
+        for (var probe = 1; probe <= VerifyingProbes; probe++)
+        {
+            foreach (var claimant in claimants.Distinct()) SendOrLogFailure(each => each.SendProbe(claimant));
+            await Task.Delay(probe < VerifyingProbes ? ProbeRetryInterval : GetReplyWait(ProbeRetryInterval), time, cancellationToken);
+            if (neighbours.TakeConflictingMacs() is [_, ..] live) return live;
+        }
+
+        return [];
     }
 
     /// <summary>Allows for a host that has replied late before. Otherwise every retry of the start would take its clients again.</summary>
@@ -143,7 +171,8 @@ internal sealed class AddressAnnouncer(
     {
         _hasLostConflict = true;
         return new($"address conflict: {address} is already in use on the network of {nic.Name} by host {claimant}. "
-            + $"Remove it from that host, or choose another address");
+            + $"Remove it from that host, or choose another address. If the network itself answers for every address, set "
+            + "conflict_check: false");
     }
 
     public async Task AnnounceAsync(CancellationToken stopping)
@@ -154,8 +183,9 @@ internal sealed class AddressAnnouncer(
                 announcements < AnnouncementDelays.Length ? AnnouncementDelays[announcements] : PeriodicAnnounceInterval, time, stopping))
             {
                 announcements = -1;
-                // A conflicting host replies to the probe, which starts the conflict handling.
-                SendOrLogFailure(static neighbours => neighbours.SendProbe());
+                // A conflicting host replies to the probe, which starts the conflict handling. A cached reply must not confirm a claim.
+                var isInDoubt = _doubtedClaim is { } claim && time.GetElapsedTime(claim.At) < 2 * LateReplyWindow;
+                if (!IgnoresClaims && !isInDoubt) SendOrLogFailure(static neighbours => neighbours.SendProbe());
             }
 
             AnnounceIfLeased();
@@ -168,7 +198,7 @@ internal sealed class AddressAnnouncer(
     /// </summary>
     public async Task WatchConflictsAsync(HostInterface nic, long? takenAt, CancellationToken stopping)
     {
-        if (_neighbours is not { } neighbours) return;
+        if (IgnoresClaims || _neighbours is not { } neighbours) return;
         ConflictClaim? unverified = null;
         while (true)
         {
@@ -211,7 +241,7 @@ internal sealed class AddressAnnouncer(
     /// </summary>
     private async Task<bool> VerifyClaimAsync(NeighbourChannel neighbours, string claimant, CancellationToken stopping)
     {
-        _isVerifyingClaim = true;
+        (_doubtedClaim, _isVerifyingClaim) = (new ConflictClaim(claimant, time.GetTimestamp()), true);
         for (var probe = 1; probe <= VerifyingProbes; probe++)
         {
             SendOrLogFailure(each => each.SendProbe(claimant));

@@ -23,6 +23,11 @@ internal sealed class AddressAssignment(
 
     public HostInterface Interface => nic;
 
+    public IPAddress Address => address;
+
+    /// <summary>Greater for an address that was added later, and 0 for one that is missing.</summary>
+    public long Order => interfaces.ListEntries(nic, address) is [var entry, ..] ? entry.Order : 0;
+
     /// <summary>The host has an address of this family on the interface, in whichever subnet.</summary>
     public bool HasHostAddress => FindHostAddress() is not null;
 
@@ -41,10 +46,10 @@ internal sealed class AddressAssignment(
     public int Add() => interfaces.AddAddresses([PrepareAddition()])[0];
 
     /// <summary>Returns what <see cref="InterfaceMonitor.AddAddresses"/> needs to add the address together with others.</summary>
-    public AddressAddition PrepareAddition()
+    public AddressEntry PrepareAddition()
     {
         interfaces.MarkVirtual(address, InterfaceAddress.GetSubnet(address, prefixLength));
-        return new AddressAddition(nic, address, ChooseLength());
+        return new AddressEntry(nic, address, ChooseLength());
     }
 
     /// <summary>Takes the address over from a previous keeper. Returns false if it is not on the interface.</summary>
@@ -72,6 +77,11 @@ internal sealed class AddressAssignment(
         if (isInFront && Replace(length == FullLength ? FullLength - 1 : FullLength) is not 0 and var errno) return errno;
         return isInFront || entries.Exists(entry => entry.PrefixLength != length) ? Replace(length) : 0;
     }
+
+    /// <summary>Returns what <see cref="InterfaceMonitor.RemoveAddresses"/> needs to remove the address together with others.</summary>
+    /// <remarks>The configured entry is always included, because the kernel reports a new IPv6 address some milliseconds late.</remarks>
+    public IEnumerable<AddressEntry> ListRemovals() => interfaces.ListEntries(nic, address).Select(static entry => entry.PrefixLength)
+        .Append(prefixLength).Distinct().Select(length => new AddressEntry(nic, address, length));
 
     public int Remove() => RemoveExcept(keptLength: null);
 

@@ -118,7 +118,7 @@ internal sealed class AddressBatcher(InterfaceMonitor interfaces, AddressGuardWo
 
     private void Add(List<Member> members)
     {
-        List<(Member Member, AddressAssignment Assignment, AddressAddition Addition)> prepared = [];
+        List<(Member Member, AddressAssignment Assignment, AddressEntry Addition)> prepared = [];
         foreach (var member in members)
         {
             if (member.Assignment is { } assignment) member.Try(() => prepared.Add((member, assignment, assignment.PrepareAddition())));

@@ -15,8 +15,12 @@ internal sealed class GuardRenewer(AddressGuard guard, Action<string> log) : IDi
     /// </summary>
     private const int FailuresUntilLogged = 20;
 
+    /// <summary>Each table's renewal rules take a transaction. Hundreds of them in one round would let the guard time out.</summary>
+    private const int InstallationsPerRound = 16;
+
     // A null value means that the kernel rejected the renewal rules.
     private readonly Dictionary<GuardTable, LoopbackGuardRenewal?> _renewalsByTable = [];
+    private Task _closing = Task.CompletedTask;
     private int _consecutiveFailures;
 
     /// <summary>Tries to renew the guard without a transaction. Returns false if a transaction is needed.</summary>
@@ -28,7 +32,8 @@ internal sealed class GuardRenewer(AddressGuard guard, Action<string> log) : IDi
         if (guard.IsCommittedTimeoutOutdated) return false;
 
         foreach (var table in _renewalsByTable.Keys.Except(guard.Tables).ToList()) Remove(table);
-        var renewals = guard.Tables.Select(table => GetOrInstallRenewal(filter, table)).ToList();
+        foreach (var table in guard.Tables.Except(_renewalsByTable.Keys).Take(InstallationsPerRound).ToList()) Install(filter, table);
+        var renewals = guard.Tables.Select(_renewalsByTable.GetValueOrDefault).ToList();
         if (renewals.Contains(null)) return false;
         var isRenewed = renewals.OfType<LoopbackGuardRenewal>()
             .All(each => each.TryRenew(() => guard.RemainingLeaseMs, guard.CommittedTimeoutMs));
@@ -43,24 +48,30 @@ internal sealed class GuardRenewer(AddressGuard guard, Action<string> log) : IDi
         foreach (var table in _renewalsByTable.Keys.ToList()) Remove(table);
     }
 
-    private LoopbackGuardRenewal? GetOrInstallRenewal(NftablesConnection filter, GuardTable table)
+    private void Install(NftablesConnection filter, GuardTable table)
     {
-        if (_renewalsByTable.TryGetValue(table, out var known)) return known;
         try
         {
-            return _renewalsByTable[table] = LoopbackGuardRenewal.Install(filter, table);
+            _renewalsByTable[table] = LoopbackGuardRenewal.Install(filter, table);
         }
         catch (ResourceException e)
         {
             LogFallback($"the kernel rejected the rules for packet-based renewal: {e.Message}");
-            return _renewalsByTable[table] = null;
+            _renewalsByTable[table] = null;
         }
     }
 
     private void Remove(GuardTable table)
     {
         _renewalsByTable.Remove(table, out var renewal);
-        renewal?.Dispose();
+        if (renewal is not null) _closing = CloseAsync(_closing, renewal);
+    }
+
+    /// <summary>Closing a packet socket waits for all CPUs. That must neither delay the next renewal nor occupy many threads.</summary>
+    private static async Task CloseAsync(Task previous, LoopbackGuardRenewal renewal)
+    {
+        await previous.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        renewal.Dispose();
     }
 
     private void LogFallback(string reason) =>

@@ -98,8 +98,16 @@ internal sealed class GuardTable
         family is AddressFamily.InterNetwork ? [new GuardTable(Ipv4, name), new GuardTable(Arp, name)] : [new GuardTable(Ipv6, name)];
 
     /// <summary>Wraps messages in a batch that the kernel applies atomically.</summary>
-    public static byte[][] BuildTransaction(IEnumerable<byte[]> messages) =>
-        [BuildBatchMarker(BatchBegin), .. messages, BuildBatchMarker(BatchEnd)];
+    /// <remarks>
+    /// Only the last message keeps its request for an acknowledgement. The kernel queues all answers at once, and a few hundred would
+    /// overflow the socket. It reports errors in any case, and before that acknowledgement.
+    /// </remarks>
+    public static byte[][] BuildTransaction(IEnumerable<byte[]> messages)
+    {
+        List<byte[]> all = [.. messages];
+        foreach (var message in all.SkipLast(1)) Netlink.ClearAcknowledgeFlag(message);
+        return [BuildBatchMarker(BatchBegin), .. all, BuildBatchMarker(BatchEnd)];
+    }
 
     /// <summary>Builds a request for the rule set's generation counter. <see cref="ReadGeneration"/> parses the response.</summary>
     public static byte[] BuildGenerationQuery() =>
@@ -151,14 +159,15 @@ internal sealed class GuardTable
     public IEnumerable<byte[]> BuildCreate() =>
         [.. BuildDelete(), BuildMessage(NewTable, Netlink.CreateFlag), .. Mac is { } mac ? BuildMacFilter(mac) : BuildAddressFilter()];
 
-    /// <summary>Builds a table that keeps an address's packets from local sockets, until the sender closes its netlink socket.</summary>
-    public IEnumerable<byte[]> BuildInputBlock(IPAddress address) =>
+    /// <summary>Builds a table that keeps the addresses' packets from local sockets, until the sender closes its netlink socket.</summary>
+    public IEnumerable<byte[]> BuildInputBlock(IEnumerable<IPAddress> addresses) =>
     [
         BuildMessage(NewTable, Netlink.CreateFlag, BuildInt32Attribute(2, OwnedTableFlag)),
+        BuildSet(AddressSetName, 2, _layout.AddressType, _layout.AddressBytes, 0),
+        BuildAddAddresses(addresses),
         BuildBaseChain("in", InputHook, AfterSourceNatPriority),
         BuildRule(
-            "in", BuildPayloadExpression(_layout.TargetOffset), BuildCompareExpression(0, address.GetAddressBytes()),
-            BuildVerdictExpression(DropVerdict)),
+            "in", BuildPayloadExpression(_layout.TargetOffset), BuildLookupExpression(AddressSetName), BuildVerdictExpression(DropVerdict)),
     ];
 
     private IEnumerable<byte[]> BuildMacFilter(GuardedMac mac)
@@ -356,9 +365,7 @@ internal sealed class GuardTable
 
     private byte[] EncodeEtherType() => [(byte)(_layout.EtherType >> 8), (byte)_layout.EtherType];
 
-    /// <summary>
-    /// Builds a message for this table. Each message requests an acknowledgement, which the kernel sends when the transaction ends.
-    /// </summary>
+    /// <summary>Builds a message for this table that requests an acknowledgement.</summary>
     private byte[] BuildMessage(int type, int flags, params ReadOnlySpan<byte[]> attributes) =>
         Netlink.BuildMessage(
             type, Netlink.RequestFlag | Netlink.AcknowledgeFlag | flags, [_layout.NetfilterFamily, 0, 0, 0],

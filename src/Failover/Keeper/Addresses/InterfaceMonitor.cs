@@ -4,8 +4,8 @@ using System.Net.Sockets;
 
 namespace Membership.Keeper.Addresses;
 
-/// <summary>An address to add to an interface.</summary>
-internal sealed record AddressAddition(HostInterface Interface, IPAddress Address, int PrefixLength);
+/// <summary>An address to add to an interface, or to remove from it.</summary>
+internal sealed record AddressEntry(HostInterface Interface, IPAddress Address, int PrefixLength);
 
 /// <summary>
 /// Tracks the host's network interfaces and addresses through netlink notifications, and adds and removes addresses. One instance is shared
@@ -158,12 +158,19 @@ internal sealed class InterfaceMonitor(InterfaceMemory memory)
         ?? throw new ResourceException($"{address} is not in any subnet of {nic.Name}; add a prefix length, for example {address}/24");
 
     /// <summary>Adds addresses in few system calls. Returns 0 or an errno for each.</summary>
-    public List<int> AddAddresses(IReadOnlyList<AddressAddition> additions)
+    public List<int> AddAddresses(IReadOnlyList<AddressEntry> entries) =>
+        ChangeAddresses(entries, static each => each.Interface.BuildAddRequest(each.Address, each.PrefixLength));
+
+    /// <summary>Removes addresses in few system calls. Returns 0 or an errno for each.</summary>
+    public List<int> RemoveAddresses(IReadOnlyList<AddressEntry> entries) =>
+        ChangeAddresses(entries, static each => each.Interface.BuildRemoveRequest(each.Address, each.PrefixLength));
+
+    private List<int> ChangeAddresses(IReadOnlyList<AddressEntry> entries, Func<AddressEntry, byte[]> buildRequest)
     {
-        foreach (var (nic, address, _) in additions.DistinctBy(static each => (each.Interface.Index, each.Address.AddressFamily)))
+        foreach (var (nic, address, _) in entries.DistinctBy(static each => (each.Interface.Index, each.Address.AddressFamily)))
             PromoteSecondaries(nic, address);
         List<int> errnos = [];
-        var requests = additions.Select(static each => each.Interface.BuildAddRequest(each.Address, each.PrefixLength));
+        var requests = entries.Select(buildRequest);
         lock (_gate)
         {
             foreach (var chunk in requests.Chunk(RequestsPerDatagram))

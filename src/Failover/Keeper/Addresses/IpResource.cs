@@ -31,6 +31,7 @@ internal sealed class IpResource : IResource, IHoldsAddress, ISchedulesChecks, I
     private readonly VirtualMac? _mac;
     private readonly VirtualMacDevices _macDevices;
     private readonly AddressBatcher _batcher;
+    private readonly AddressRemover _remover;
     private readonly RouterSeat _router;
     private readonly AddressAnnouncer _announcer;
     private readonly HoldFlag _hold;
@@ -54,7 +55,7 @@ internal sealed class IpResource : IResource, IHoldsAddress, ISchedulesChecks, I
         (var record, _time, _run) = (run.Record, run.Time, run);
         var settings = IpSettings.Parse(record.Settings);
         ((_address, _prefixLength), _interfaceName) = (settings.GetAddress(), settings.Interface);
-        (_interfaces, _listenerPool, _macDevices, var routers, var contested, _batcher) = services;
+        (_interfaces, _listenerPool, _macDevices, var routers, var contested, _batcher, _remover) = services;
         (_mac, _guard, _hold, _log) = (IpType.FindMac(settings), guard(_address), run.Hold, run.Log);
 
         // The device of a virtual MAC has no link-local address of its own, so this one must provide the route for the replies.
@@ -62,7 +63,10 @@ internal sealed class IpResource : IResource, IHoldsAddress, ISchedulesChecks, I
         _router = new RouterSeat(
             routers, record.Name, () => _guard.RemainingLeaseMs > 0, AnnounceAddress,
             () => _ended.TrySetResult($"{_address} was left to the other routers"));
-        _announcer = new AddressAnnouncer(_address, _guard, _router, contested, () => _health.IsStopped, _time, _log);
+        _announcer = new AddressAnnouncer(_address, _guard, _router, contested, () => _health.IsStopped, _time, _log)
+        {
+            IgnoresClaims = settings.SkipsConflictCheck,
+        };
     }
 
     public TimeSpan? HealthCheckInterval => null;
@@ -209,13 +213,13 @@ internal sealed class IpResource : IResource, IHoldsAddress, ISchedulesChecks, I
     {
         // Remove the address as late as possible: clients see an outage from then until the next node has it.
         await _router.LeaveAsync();
-        await _stopping.CancelAsync();
-        await _monitoringTask;
-        if (_assignment is { } assignment)
+        var unwatched = StopMonitoringAsync();
+        if (_assignment is not { } assignment) await unwatched;
+        else
         {
             // A frame from a virtual MAC address that another router has taken would mislead the switch.
-            using var reset = new ConnectionReset(_address, _log);
-            if (_guard.RemainingLeaseMs > 0 && !(_usesMacDevice && HasYielded)) reset.Run(assignment.Interface);
+            await _remover.RemoveAsync(new AddressStop(
+                assignment, unwatched, () => _guard.RemainingLeaseMs > 0 && !(_usesMacDevice && HasYielded), _usesMacDevice ? _mac : null));
             await _time.PollUntilAsync(() => assignment.Remove() == 0, RemovalRetryInterval, CancellationToken.None);
         }
 
@@ -235,8 +239,7 @@ internal sealed class IpResource : IResource, IHoldsAddress, ISchedulesChecks, I
     /// <remarks>The address stays, and no longer depends on the lease.</remarks>
     public async Task AbandonAsync()
     {
-        await _stopping.CancelAsync();
-        await _monitoringTask;
+        await StopMonitoringAsync();
         if (_isGuarded) _interfaces.UnmarkVirtual(_address);
         if (_isGuarded) await _guard.RemoveAsync();
         _announcer.Close();
@@ -267,6 +270,12 @@ internal sealed class IpResource : IResource, IHoldsAddress, ISchedulesChecks, I
         Task.Run(() => RunAsync(WatchKernelSettingsAsync)),
         Task.Run(() => RunAsync(() => _announcer.AnnounceAsync(_stopping.Token))),
         Task.Run(() => RunAsync(() => _announcer.WatchConflictsAsync(assignment.Interface, takenAt, _stopping.Token))));
+
+    private async Task StopMonitoringAsync()
+    {
+        await _stopping.CancelAsync();
+        await _monitoringTask;
+    }
 
     private async Task RunAsync(Func<Task> work)
     {

@@ -18,9 +18,10 @@ internal sealed class IpType : IResourceType
     {
         _services = keeper;
         _guardWorker = new(FileCalls.GetDirectoryId(keeper.Directory), keeper.LeasePage, keeper.Log.WriteLine);
+        var macDevices = new VirtualMacDevices(keeper.Directory, Interfaces);
         _addresses = new(
-            Interfaces, new NeighbourListenerPool(Interfaces.IsLocalMac), new VirtualMacDevices(keeper.Directory, Interfaces),
-            keeper.Routers, new ContestedAddresses(), new AddressBatcher(Interfaces, _guardWorker));
+            Interfaces, new NeighbourListenerPool(Interfaces.IsLocalMac), macDevices, keeper.Routers, new ContestedAddresses(),
+            new AddressBatcher(Interfaces, _guardWorker), new AddressRemover(Interfaces, macDevices, keeper.Time, keeper.Log.WriteLine));
     }
 
     public ResourceDescriptor Descriptor => ResourceDescriptor.For<IpSettings>();

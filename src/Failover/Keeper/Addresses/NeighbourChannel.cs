@@ -86,12 +86,16 @@ internal sealed class NeighbourChannel : IDisposable
     /// Returns the MAC address of the last other host that claimed the address since the previous call, or null if none did.
     /// </summary>
     /// <exception cref="ResourceException">The listening socket has failed.</exception>
-    public string? TakeConflictingMac()
+    public string? TakeConflictingMac() => TakeConflictingMacs().LastOrDefault();
+
+    /// <summary>Like <see cref="TakeConflictingMac"/>, but returns the host of every claim, the latest last.</summary>
+    /// <exception cref="ResourceException">The listening socket has failed.</exception>
+    public List<string> TakeConflictingMacs()
     {
         _listener.DispatchPendingFrames();
-        string? last = null;
-        while (_claims.Reader.TryRead(out var claimant)) last = claimant;
-        return last;
+        List<string> claimants = [];
+        while (_claims.Reader.TryRead(out var claimant)) claimants.Add(claimant);
+        return claimants;
     }
 
     /// <summary>Returns whether <see cref="TakeConflictingMac"/> would return a host.</summary>

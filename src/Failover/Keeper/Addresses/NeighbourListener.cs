@@ -17,7 +17,8 @@ internal sealed class NeighbourListener : IDisposable
     // address.
     private const int SourceOffset = 6;
     private const int SenderMacOffset = 22, SenderOffset = 28;
-    private const int ProtocolOffset = 20, HopsOffset = 21, MessageOffset = 54, TargetOffset = 62;
+    private const int ProtocolOffset = 20, HopsOffset = 21, MessageOffset = 54, TargetOffset = 62, OptionOffset = 78;
+    private const int TargetMacOption = 2, OptionHeaderBytes = 2;
     private const int WordBytes = sizeof(uint);
 
     private readonly HostInterface _interface;
@@ -95,7 +96,7 @@ internal sealed class NeighbourListener : IDisposable
         {
             lock (_gate)
             {
-                while (_frameSocket.TryReceive(_frame, out _)) DispatchFrame(_frame);
+                while (_frameSocket.TryReceive(_frame, out var length)) DispatchFrame(_frame, length);
             }
         }
         catch (SocketException e)
@@ -121,15 +122,21 @@ internal sealed class NeighbourListener : IDisposable
         }
     }
 
-    private void DispatchFrame(ReadOnlyMemory<byte> frame)
+    private void DispatchFrame(ReadOnlyMemory<byte> frame, int length)
     {
         var address = _isIpv4 ? frame.Slice(SenderOffset, WordBytes) : frame.Slice(TargetOffset, 4 * WordBytes);
         foreach (var subscriber in _subscribers)
         {
             if (subscriber.MatchesAddress(address.Span) && !IsFromThisHost(frame))
-                subscriber.RecordAddressConflict(frame.Span.Slice(SourceOffset, MacBytes));
+                subscriber.RecordAddressConflict(frame.Span.Slice(FindClaimantOffset(frame.Span, length), MacBytes));
         }
     }
+
+    /// <summary>A switch that answers for a host may send from its own MAC address. The message itself names the host.</summary>
+    private int FindClaimantOffset(ReadOnlySpan<byte> frame, int length) =>
+        _isIpv4 ? SenderMacOffset
+        : length >= OptionOffset + OptionHeaderBytes + MacBytes && frame[OptionOffset] == TargetMacOption ? OptionOffset + OptionHeaderBytes
+        : SourceOffset;
 
     /// <summary>
     /// Returns whether this host sent the frame. Some networks reflect frames, and the host may send on one interface with the address of

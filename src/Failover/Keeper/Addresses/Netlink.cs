@@ -30,6 +30,10 @@ internal sealed class Netlink(int protocol) : IDisposable
     private const int FlagsOffset = 6;
     private const int SequenceOffset = 8;
     private const int ResponseTimeoutMilliseconds = 2000;
+    private const int SocketLevel = 1, ForceSendBuffer = 32;
+
+    /// <summary>A datagram of this size fits into the default send buffer.</summary>
+    private const int SmallDatagramBytes = 64 << 10;
 
     private readonly Socket _socket = Open(protocol, groups: 0);
     private readonly byte[] _responseBuffer = new byte[1 << 15];
@@ -46,6 +50,8 @@ internal sealed class Netlink(int protocol) : IDisposable
         body.CopyTo(message, HeaderBytes);
         return message;
     }
+
+    public static void ClearAcknowledgeFlag(byte[] message) => message[FlagsOffset] &= byte.MaxValue ^ AcknowledgeFlag;
 
     /// <summary>Builds an attribute, padded to a multiple of four bytes.</summary>
     public static byte[] BuildAttribute(int type, params ReadOnlySpan<byte[]> contents)
@@ -111,8 +117,7 @@ internal sealed class Netlink(int protocol) : IDisposable
 
         try
         {
-            _socket.ReceiveTimeout = ResponseTimeoutMilliseconds;
-            _socket.Send(Concatenate(messages));
+            Send(messages);
             while (pending > 0)
             {
                 foreach (var (type, flags, number, body) in Messages(_responseBuffer.AsMemory(0, _socket.Receive(_responseBuffer))))
@@ -143,8 +148,7 @@ internal sealed class Netlink(int protocol) : IDisposable
         var answered = 0;
         try
         {
-            _socket.ReceiveTimeout = ResponseTimeoutMilliseconds;
-            _socket.Send(Concatenate(requests));
+            Send(requests);
             while (answered < errnos.Length)
             {
                 // The kernel answers in order.
@@ -174,6 +178,18 @@ internal sealed class Netlink(int protocol) : IDisposable
         return descriptor >= 0
             ? new Socket(new SafeSocketHandle(descriptor, ownsHandle: true))
             : throw new ResourceException($"cannot open a netlink socket: {Libc.Describe(Libc.Errno)}");
+    }
+
+    private void Send(ReadOnlySpan<byte[]> messages)
+    {
+        // The unread answers to a failed exchange may fill the socket, and the kernel then drops all further ones until it is empty.
+        while (_socket.Poll(0, SelectMode.SelectRead)) _socket.Receive(_responseBuffer, SocketFlags.None, out _);
+        var datagram = Concatenate(messages);
+        // The kernel doubles the size, which leaves room for its own overhead.
+        if (datagram.Length > SmallDatagramBytes)
+            _socket.SetRawSocketOption(SocketLevel, ForceSendBuffer, BitConverter.GetBytes(datagram.Length));
+        _socket.ReceiveTimeout = ResponseTimeoutMilliseconds;
+        _socket.Send(datagram);
     }
 
     private static byte[] Concatenate(ReadOnlySpan<byte[]> parts)

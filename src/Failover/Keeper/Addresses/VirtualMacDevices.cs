@@ -1,3 +1,4 @@
+using System.Security.Cryptography;
 using System.Text;
 using Membership.Linux;
 using Membership.Settings;
@@ -13,7 +14,7 @@ internal sealed class VirtualMacDevices(string directory, InterfaceMonitor inter
 
     // rtnetlink(7) and linux/if_link.h
     private const int NewLink = 16, DeleteLink = 17;
-    private const int AddressAttribute = 1, NameAttribute = 3, ParentAttribute = 5, InfoAttribute = 18;
+    private const int AddressAttribute = 1, NameAttribute = 3, ParentAttribute = 5, InfoAttribute = 18, GroupAttribute = 27;
     private const byte UpFlag = 1;
 
     /// <summary>In the mode "private", the parent would not receive the advertisements of a router with the same MAC address.</summary>
@@ -127,6 +128,27 @@ internal sealed class VirtualMacDevices(string directory, InterfaceMonitor inter
         }
     }
 
+    /// <summary>
+    /// Deletes the devices that have no other uses than these in one request, because the kernel waits for all CPUs after each one. Every
+    /// use still needs its <see cref="Release"/>, which deletes a device that is left and reports the error.
+    /// </summary>
+    public void DeleteTogether(IReadOnlyList<VirtualMac> ending)
+    {
+        lock (_gate)
+        {
+            var uses = _uses.CountBy(static use => use.Device).ToDictionary();
+            var unused = ending.CountBy(static mac => mac).Where(each => each.Value == uses.GetValueOrDefault(each.Key.Device))
+                .Select(static each => each.Key).Where(Exists).ToList();
+            if (unused.Count < 2) return;
+
+            // Only a device group can be deleted at once. Administrators number theirs from 1.
+            var number = RandomNumberGenerator.GetInt32(1 << 30, int.MaxValue);
+            var group = Netlink.BuildAttribute(GroupAttribute, BitConverter.GetBytes(number));
+            foreach (var mac in unused) _ = interfaces.SendRequest(BuildRequest(NewLink, 0, linkFlags: 0, BuildName(mac), group));
+            _ = interfaces.SendRequest(BuildRequest(DeleteLink, 0, linkFlags: 0, group));
+        }
+    }
+
     private void Create(VirtualMac mac, HostInterface parent)
     {
         Delete(mac);
@@ -172,12 +194,14 @@ internal sealed class VirtualMacDevices(string directory, InterfaceMonitor inter
             File.WriteAllText(GetPath(family, device, "forwarding"), forwarding);
     }
 
-    // A device with the same name and another MAC address is not the cluster's.
     private void Delete(VirtualMac mac)
     {
-        if (interfaces.FindByName(mac.Device) is { } device && device.Mac.AsSpan().SequenceEqual(mac.Address.GetAddressBytes()))
-            Send(mac, "delete", DeleteLink, 0, linkFlags: 0);
+        if (Exists(mac)) Send(mac, "delete", DeleteLink, 0, linkFlags: 0);
     }
+
+    // A device with the same name and another MAC address is not the cluster's.
+    private bool Exists(VirtualMac mac) =>
+        interfaces.FindByName(mac.Device) is { } device && device.Mac.AsSpan().SequenceEqual(mac.Address.GetAddressBytes());
 
     private void RestoreParent(string parent)
     {
@@ -193,12 +217,17 @@ internal sealed class VirtualMacDevices(string directory, InterfaceMonitor inter
 
     private void Send(VirtualMac mac, string verb, int type, int flags, byte linkFlags, params ReadOnlySpan<byte[]> attributes)
     {
-        byte[] header = [0, 0, 0, 0, 0, 0, 0, 0, linkFlags, 0, 0, 0, linkFlags, 0, 0, 0];   // struct ifinfomsg: the flags and their mask
-        var name = Netlink.BuildAttribute(NameAttribute, Encoding.ASCII.GetBytes($"{mac.Device}\0"));
-        var request = Netlink.BuildMessage(type, Netlink.RequestFlag | Netlink.AcknowledgeFlag | flags, header, [name, .. attributes]);
-        if (interfaces.SendRequest(request) is not 0 and var errno)
+        if (interfaces.SendRequest(BuildRequest(type, flags, linkFlags, [BuildName(mac), .. attributes])) is not 0 and var errno)
             throw new ResourceException($"cannot {verb} the macvlan device {mac.Device}: {Libc.Describe(errno)}");
     }
+
+    private static byte[] BuildRequest(int type, int flags, byte linkFlags, params ReadOnlySpan<byte[]> attributes)
+    {
+        byte[] header = [0, 0, 0, 0, 0, 0, 0, 0, linkFlags, 0, 0, 0, linkFlags, 0, 0, 0];   // struct ifinfomsg: the flags and their mask
+        return Netlink.BuildMessage(type, Netlink.RequestFlag | Netlink.AcknowledgeFlag | flags, header, attributes);
+    }
+
+    private static byte[] BuildName(VirtualMac mac) => Netlink.BuildAttribute(NameAttribute, Encoding.ASCII.GetBytes($"{mac.Device}\0"));
 
     private static void WithFileErrors(VirtualMac mac, Action action)
     {

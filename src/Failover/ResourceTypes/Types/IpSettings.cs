@@ -11,13 +11,15 @@ namespace Membership.ResourceTypes;
 /// <param name="Health">See <see cref="ResourceCommonSettings"/>, also for the start timeout.</param>
 /// <param name="Mac">The virtual MAC address, or null for the interface's own.</param>
 /// <param name="MacDevice">The name of the macvlan device that carries the virtual MAC address.</param>
+/// <param name="SkipsConflictCheck"><c>conflict_check: false</c>. Answers of other hosts for the address are ignored.</param>
 public sealed record IpSettings(
     string Address,
     string? Interface = null,
     int? StartTimeoutMs = null,
     HealthSettings? Health = null,
     string? Mac = null,
-    string? MacDevice = null)
+    string? MacDevice = null,
+    bool SkipsConflictCheck = false)
 {
     private static readonly SettingsReader Reader = new("address");
 

@@ -2,6 +2,7 @@ using Membership.Configuration;
 using Membership.Failover;
 using Membership.Links;
 using Membership.Quorum;
+using Membership.ResourceTypes;
 
 namespace Membership.Daemon.Reconfiguration;
 
@@ -13,6 +14,8 @@ internal static class ProtocolVersionCheck
     [
         (ProtocolFeatures.AlertFormats, static file =>
             file.Alerts.FirstOrDefault(static each => each.IsNewerThanVersion6) is { } receiver ? $"alerts.{receiver.Name}" : null),
+        (ProtocolFeatures.OptionalConflictCheck, static file =>
+            FindKey(file, "conflict_check", static spec => spec.FindSettings<IpSettings>() is { SkipsConflictCheck: true })),
         (ProtocolFeatures.NewSettings, static file => FindKey(file, "grace", static spec => spec.Grace is not null)),
         (ProtocolFeatures.NewSettings, static file => FindKey(file, "same_node_as", static spec => spec.IsIndependent)),
         (ProtocolFeatures.NewSettings, static file => FindKey(file, "probes", static spec => spec.RequiredProbes.Any())),
