@@ -106,6 +106,40 @@ public sealed class GatewayImportTests : IDisposable
         await _harness.AssertRefusedAsync(Ucarp + "--passfile /etc/none", "a readable --passfile", "--coexist");
     }
 
+    [Fact]
+    public async Task Addresses_of_a_later_instance_in_a_sync_group_share_a_MAC_address()
+    {
+        var text = await _harness.ImportAsync(
+            "vrrp_sync_group G { group { V W } }\n" + Instance("use_vmac")
+            + "vrrp_instance W {\ninterface eth0\nuse_vmac\nvirtual_router_id 51\nvirtual_ipaddress {\nfe80::1/64\nfd00::1/64\n}\n}\n");
+
+        Assert.Contains("'fd00::1/64', interface: 'eth0', mac: '00:00:5e:00:02:33', same_node_as: 'V'", text, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Result_that_the_daemon_would_refuse_is_printed_but_fails_the_import()
+    {
+        var run = await _harness.TryImportAsync(Instance($"~SEQ(N, 1, 9000) unknown_keyword_${{N}} {new string('x', 100)}"));
+
+        Assert.Equal(65, run.ExitCode);
+        Assert.Contains("membership.yaml: error: the file has", run.Error, StringComparison.Ordinal);
+        Assert.Contains("type: ip", run.Output, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Unicast_peers_only_mention_the_conflict_check()
+    {
+        var lines = (await _harness.ImportAsync(Instance("unicast_peer { 10.0.0.2 }"))).Split('\n');
+
+        Assert.StartsWith(
+            "# ", Assert.Single(lines, static line => line.Contains("conflict_check", StringComparison.Ordinal)), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Startup_delay_prolongs_the_wait_for_the_other_node() => Assert.Contains(
+        "start_wait: 33609ms", await _harness.ImportAsync("global_defs { vrrp_startup_delay 30 }\n" + Instance("")),
+        StringComparison.Ordinal);
+
     private static string Instance(string lines) =>
         $"vrrp_instance V {{\ninterface eth0\nvirtual_router_id 51\nvirtual_ipaddress {{ 10.0.0.100/24 }}\n{lines}\n}}\n";
 }

@@ -23,6 +23,7 @@ public sealed class PacemakerResourceImportTests : IDisposable
 
     [Theory]
     [InlineData("primitive a IPaddr2 ip=10.0.0.9 cidr_netmask=24 nic=eth0 broadcast=10.0.0.255", "type: ip, address: 10.0.0.9/24, interface: eth0 }")]
+    [InlineData("primitive a IPaddr2 ip=10.0.0.9\nprimitive b azure-lb port=61000", "address: 10.0.0.9, conflict_check: false }")]
     [InlineData("primitive a IPaddr2 ip=10.0.0.9 iflabel=x", "type: ocf, agent: heartbeat:IPaddr2, parameters: { ip: 10.0.0.9, iflabel: x }")]
     [InlineData(Disk + "fstype=xfs options=ro,nodev run_fsck=no", "type: mount, device: /dev/sdb, at: /srv, fstype: xfs, options: [ro, nodev], fsck: never")]
     [InlineData("primitive a Filesystem device=\"-U 12-ab\" directory=/srv", "type: mount, device: UUID=12-ab, at: /srv,")]

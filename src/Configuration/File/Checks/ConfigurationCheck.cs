@@ -24,6 +24,13 @@ public static class ConfigurationCheck
         return CheckLinkNetworks(CheckCertificates(CheckSecretFiles(CheckKeyFile(SecretReferenceReview.Review(result, file)))));
     }
 
+    /// <summary>Returns the errors for which <c>config check</c> refuses the content on every host.</summary>
+    public static IReadOnlyList<ConfigurationError> FindContentErrors(string file, byte[] content)
+    {
+        var result = ConfigurationReader.Read(file, content, self: null);
+        return (result.Configuration is { } parsed ? CheckClaims(result, parsed) : result).Errors;
+    }
+
     // A file that uses fence agents is parsed a second time with the agents' metadata, so that parameter errors get a source location.
     private static async Task<ConfigurationResult> ReadWithAgentsAsync(string file, byte[] content, string? self)
     {

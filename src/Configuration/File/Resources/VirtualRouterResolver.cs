@@ -93,9 +93,19 @@ internal sealed class VirtualRouterResolver
         return SettingsJson.Write(entry.Settings with { Mac = entry.Mac, MacDevice = device }, JavaScriptEncoder.Default);
     }
 
-    private string FindDeviceOwner(AddressEntry entry) => ListLeaders(entry.Spec.Name).Last(name => _addresses.Exists(other =>
-        other.Spec.Name == name && other.Mac == entry.Mac && (other == entry.Advertiser || other.SharesNetworkWith(entry))
-        && other.Interface == entry.Interface));
+    private string FindDeviceOwner(AddressEntry entry)
+    {
+        var (leader, head) = (FindHighestWithMac(entry), ListLeaders(entry.Spec.Name)[^1]);
+        var first = _addresses.Find(other => other.Mac == leader.Mac && other.Interface == leader.Interface
+            && other.SharesNetworkWith(leader) && ListLeaders(other.Spec.Name)[^1] == head);
+        return FindHighestWithMac(first ?? leader).Spec.Name;
+    }
+
+    /// <summary>Returns the last address in the entry's chain of <c>with</c> that has its MAC address, which may be the entry.</summary>
+    private AddressEntry FindHighestWithMac(AddressEntry entry) => ListLeaders(entry.Spec.Name)
+        .Select(name => _addresses.Find(other => other.Spec.Name == name && other.Mac == entry.Mac
+            && (other == entry.Advertiser || other.SharesNetworkWith(entry)) && other.Interface == entry.Interface))
+        .OfType<AddressEntry>().Last();
 
     private VirtualRouterSpec Complete(AddressEntry entry, VirtualRouterSpec router, TimingConfiguration timing)
     {

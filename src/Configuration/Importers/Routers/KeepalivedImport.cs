@@ -37,6 +37,8 @@ internal sealed class KeepalivedImport
         var host = new NodeVirtualRouters(file, import.ReadRouters())
         {
             Services = services,
+            StartupDelay = TimeSpan.FromSeconds(
+                options.Coexists ? 0 : import.ReadNumber(KeepalivedGlobals.Consume(lines, "vrrp_startup_delay"), 0)),
             CandidateNames = GuessHostNames(file, lines, options.Machine),
         };
         KeepalivedUnusedLines.Report(lines, notes);
@@ -148,6 +150,11 @@ internal sealed class KeepalivedImport
                     .OfType<ImportedRoute>(),
             ],
         };
+        if (addresses.Count > 0 && instance.FindLastChild("unicast_peer") is { } peers)
+            Report(
+                ImportNoteSeverity.Information, peers.Origin,
+                "unicast_peer: if this network answers ARP for every address, as a cloud may, give each virtual IP conflict_check: false; "
+                + "see docs/recipes/cloud-addresses.md");
         var wire = new KeepalivedWireReader(_lines, instance, _macDevices, _notes);
         var interfaceName = KeepalivedGlobals.ReadInterfaceName(_lines, instance);
         if (interfaceName is not null && ImportRules.IsValidInterfaceName(interfaceName)) router = wire.AddMac(router, interfaceName);

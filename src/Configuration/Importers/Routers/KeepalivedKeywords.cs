@@ -30,7 +30,7 @@ internal static class KeepalivedKeywords
         ("startup_script", Decision, "it no longer runs; start it from a unit that is ordered before membershipd"),
         ("shutdown_script", Decision, "it no longer runs; run it in ExecStopPost= of membershipd"),
         ("notify_master_rx_lower_pri notify_deleted notify_priority_changes", Decision, "not imported; a hook has no such event"),
-        ("vrrp_startup_delay", Difference, "a node no longer waits after its start; use failback: after DURATION"),
+        ("vrrp_startup_delay", Difference, "not imported; with --coexist, a starting node listens for three intervals only"),
         ("vrrp_strict strict_mode no_accept", Decision,
             "not imported; the owner accepts packets to its virtual IPs. If keepalived dropped them, add a firewall rule"),
         ("use_ipvlan", Decision, "not imported; the address is added to the instance's own interface"),

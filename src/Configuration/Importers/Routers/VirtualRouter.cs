@@ -109,6 +109,9 @@ internal sealed record NodeVirtualRouters(string File, IReadOnlyList<VirtualRout
     /// <summary>Possible names of the host, most reliable first. Often none of them matches a node name.</summary>
     public IReadOnlyList<string> CandidateNames { get; init; } = [];
 
+    /// <summary>How long the routers wait at the start, for a switch port that does not forward yet.</summary>
+    public TimeSpan StartupDelay { get; init; }
+
     /// <summary>The load-balanced services.</summary>
     public IReadOnlyList<VirtualService> Services { get; init; } = [];
 

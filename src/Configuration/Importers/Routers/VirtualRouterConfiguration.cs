@@ -17,6 +17,8 @@ internal sealed record VirtualRouterConfiguration(string Name, string NewKeyReas
     /// <summary>The reason for a new key after keepalived and ucarp.</summary>
     public const string WeakPasswordReason = "VRRP and CARP passwords can be read or guessed by anyone on the network";
 
+    private const long StartWaitMaxMs = 3_600_000;
+
     private static readonly string[] TwoNodeRemarks =
     [
         "Two nodes alone cannot distinguish a node failure from a network partition. split: serve-both keeps the VRRP and CARP behavior: "
@@ -56,6 +58,10 @@ internal sealed record VirtualRouterConfiguration(string Name, string NewKeyReas
             .ToList();
         var isTwoNode = nodes.Count == 2;
         var timing = RouterTiming.Derive(routers.Select(ListDefinitions));
+
+        // With more nodes, one that cannot reach the others yet has no quorum anyway.
+        var startWaitMs =
+            Math.Min(timing.StartWaitMs + (long)Hosts.Max(static host => host.StartupDelay).TotalMilliseconds, StartWaitMaxMs);
         var builder = new RouterResourceBuilder(isTwoNode);
         var preferences = new VirtualIpPreferenceResolver(Hosts, nodes, options.Machine);
         foreach (var group in SplitIntoGroups(routers))
@@ -96,7 +102,7 @@ internal sealed record VirtualRouterConfiguration(string Name, string NewKeyReas
                 ?
                 [
                     ("mode", "two-node"), ("wait_for_all", "false"),
-                    ("start_wait", string.Create(CultureInfo.InvariantCulture, $"{timing.StartWaitMs}ms")),
+                    ("start_wait", string.Create(CultureInfo.InvariantCulture, $"{startWaitMs}ms")),
                 ]
                 : [("mode", "majority")],
             Nodes = nodes,

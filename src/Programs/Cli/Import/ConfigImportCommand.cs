@@ -1,8 +1,10 @@
 using System.CommandLine;
 using System.Net;
 using System.Net.Sockets;
+using System.Text;
 using Membership.Changes.Editing;
 using Membership.Cli.Configuration;
+using Membership.Configuration;
 using Membership.Import;
 using Membership.Settings;
 using Membership.Text;
@@ -153,6 +155,11 @@ internal static class ConfigImportCommand
         CliHost host, ImportedConfiguration configuration, List<ImportNote> notes, string? folder, bool isJson)
     {
         var text = configuration.Render(notes);
+
+        // An invalid result is still written, because correcting it by hand is the way out.
+        var errors = ConfigurationCheck.FindContentErrors(Path.Combine(folder ?? "", "membership.yaml"), Encoding.UTF8.GetBytes(text));
+        notes.AddRange(errors.Select(static error =>
+            new ImportNote(error.Line, ImportNoteSeverity.Mistake, $"{error.Path} {error.Text}".TrimStart()) { File = error.File }));
         string[] files = [];
         if (folder is not null)
         {
@@ -174,7 +181,11 @@ internal static class ConfigImportCommand
                 $"the configuration is incomplete: it lacks {omitted} of "
                 + $"{Plural.Format(omitted + configuration.Resources.Count, "resource")}, "
                 + "for the reasons above. --strict makes this an error");
-        return ExitCode.Ok;
+        if (errors.Count == 0) return ExitCode.Ok;
+        await WriteNotesAsync(host, errors[0].File, notes.FindAll(static note => note.IsError));
+        await host.Error.WriteLineAsync(
+            $"the imported configuration is invalid: correct the {Plural.Format(errors.Count, "error")} above before you use it");
+        return ExitCode.BadData;
     }
 
     // Notes with the same reason (the text from the first ": " on), such as all logging settings, are merged into one line so that they do

@@ -8,7 +8,8 @@ namespace Membership.Import.Pacemaker.Resources;
 /// Chooses the type of each resource and translates its parameters. A built-in type is used only if it keeps every parameter; otherwise
 /// the resource keeps its agent.
 /// </summary>
-internal sealed class AgentTranslator(IReadOnlyList<ImportedNode> nodes, ImportOptions options)
+/// <param name="drafts">All resources of the file.</param>
+internal sealed class AgentTranslator(IReadOnlyList<ImportedNode> nodes, IEnumerable<ResourceDraft> drafts, ImportOptions options)
 {
     private const int ParameterNameLengthMax = 128;
 
@@ -22,6 +23,13 @@ internal sealed class AgentTranslator(IReadOnlyList<ImportedNode> nodes, ImportO
     /// <summary>The parameters of IPaddr2 that have no effect with their default value, <c>false</c>.</summary>
     private static readonly string[] AddressFlags =
         ["lvs_support", "lvs_ipv6_addrlabel", "unique_clone_address", "flush_routes", "run_arping", "nodad", "noprefixroute"];
+
+    /// <summary>How the names of the agents begin that work only at one cloud provider.</summary>
+    private static readonly string[] CloudAgentPrefixes = ["aliyun-", "aws-", "awseip", "awsvip", "azure-", "gcp-", "openstack-"];
+
+    private readonly string? _cloudAgent = drafts.Select(static draft => draft.Definition.Agent)
+        .FirstOrDefault(static agent => agent.Class == "ocf"
+            && Array.Exists(CloudAgentPrefixes, prefix => agent.Type.StartsWith(prefix, StringComparison.Ordinal)))?.Type;
 
     private readonly HashSet<IPAddress> _usedAddresses =
         [.. nodes.SelectMany(static node => node.Links).Select(static link => link.Address)];
@@ -97,6 +105,11 @@ internal sealed class AgentTranslator(IReadOnlyList<ImportedNode> nodes, ImportO
         draft.Settings.Add(("address", ImportedConfiguration.Quote(address)));
         if (nic is not null)
             draft.Settings.Add(("interface", ImportedConfiguration.Quote(nic)));
+        if (_cloudAgent is null)
+            return true;
+        draft.Settings.Add(("conflict_check", "false"));
+        draft.Report(ImportNoteSeverity.Information,
+            $"has conflict_check: false, because {_cloudAgent} runs in a cloud, whose network may answer for every address");
         return true;
     }
 

@@ -46,7 +46,7 @@ internal sealed class PacemakerResourceImport
     {
         configuration = _cluster.ApplyTo(configuration, _notes);
         var nodes = new NodeCatalog(configuration, _file, _cluster.UsesCapacity, _notes);
-        var agents = new AgentTranslator(configuration.Nodes, options);
+        var agents = new AgentTranslator(configuration.Nodes, _catalog.Drafts, options);
         foreach (var draft in _catalog.Drafts)
         {
             if (UnsupportedResources.FindReason(draft) is { } reason)
