@@ -117,16 +117,6 @@ public sealed class GatewayImportTests : IDisposable
     }
 
     [Fact]
-    public async Task Result_that_the_daemon_would_refuse_is_printed_but_fails_the_import()
-    {
-        var run = await _harness.TryImportAsync(Instance($"~SEQ(N, 1, 9000) unknown_keyword_${{N}} {new string('x', 100)}"));
-
-        Assert.Equal(65, run.ExitCode);
-        Assert.Contains("membership.yaml: error: the file has", run.Error, StringComparison.Ordinal);
-        Assert.Contains("type: ip", run.Output, StringComparison.Ordinal);
-    }
-
-    [Fact]
     public async Task Unicast_peers_only_mention_the_conflict_check()
     {
         var lines = (await _harness.ImportAsync(Instance("unicast_peer { 10.0.0.2 }"))).Split('\n');

@@ -27,7 +27,7 @@ public sealed class PacemakerResourceImportTests : IDisposable
     [InlineData("primitive a IPaddr2 ip=10.0.0.9 iflabel=x", "type: ocf, agent: heartbeat:IPaddr2, parameters: { ip: 10.0.0.9, iflabel: x }")]
     [InlineData(Disk + "fstype=xfs options=ro,nodev run_fsck=no", "type: mount, device: /dev/sdb, at: /srv, fstype: xfs, options: [ro, nodev], fsck: never")]
     [InlineData("primitive a Filesystem device=\"-U 12-ab\" directory=/srv", "type: mount, device: UUID=12-ab, at: /srv,")]
-    [InlineData("primitive b Filesystem device=/dev/sdb directory=/mnt\n" + Disk, "type: ocf, agent: heartbeat:Filesystem")]
+    [InlineData("primitive b Filesystem device=/dev/sdb directory=/mnt\n" + Disk + "\ngroup g b a", "type: ocf, agent: heartbeat:Filesystem")]
     [InlineData(Disk + "force_unmount=false", "type: ocf, agent: heartbeat:Filesystem")]
     [InlineData("primitive a ocf:pacemaker:controld args=-K\nclone k a", "type: ocf, agent: membership:dlm, copies: all")]
     [InlineData(Dlm + Disk + "fstype=gfs2\ngroup g d a\nclone k g", "at: /srv, fstype: gfs2, copies: all, with_copy: [d]")]
@@ -268,6 +268,16 @@ public sealed class PacemakerResourceImportTests : IDisposable
             $"""<cib><configuration><resources><primitive id="a" class="lsb" type="x"/></resources></configuration><status>{new string(' ', 2_000_000)}</status></cib>""");
 
         Assert.Contains("type: script", FindResourceLine(run, "a"), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Result_that_config_check_would_refuse_is_printed_but_fails_the_import()
+    {
+        var run = await ImportAsync("primitive b Filesystem device=/dev/sdb directory=/mnt\n" + Disk);
+
+        Assert.Equal(65, run.ExitCode);
+        Assert.Contains("membership.yaml: error: resources has b and a, which use the same device", run.Error, StringComparison.Ordinal);
+        Assert.Contains("type: mount", FindResourceLine(run, "b"), StringComparison.Ordinal);
     }
 
     // Returns the resource's line without quotation marks.
