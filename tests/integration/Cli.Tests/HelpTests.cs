@@ -76,8 +76,9 @@ public sealed partial class HelpTests : IDisposable
         var json = await Run("explain", query, "--json");
 
         Assert.Equal(
-            """
-            event 1014: a node cannot join because its version or its cluster, ring or link settings differ
+            "event 1014: a node cannot join because its version or its cluster, ring or link settings differ, or because it needs a cipher "
+            + """
+            that FIPS mode (docs/reference/installation.md#fips-mode) lacks
               level: error
               fix: use the same settings on all nodes (docs/reference/configuration.md), then restart the node that you corrected
               (for the unrelated error MB1014, run: mbr explain MB1014)
