@@ -1,6 +1,6 @@
 namespace Membership.Keeper.Postgres;
 
-/// <summary>What a copy has to do in order to follow a primary.</summary>
+/// <summary>The method by which a copy rejoins a primary as its standby.</summary>
 internal enum FollowStep
 {
     Stream,
@@ -15,7 +15,7 @@ internal enum FollowStep
 /// <param name="Fork">The position up to which its WAL equals the primary's.</param>
 internal sealed record FollowPlan(FollowStep Step, string Reason = "", ulong Fork = 0);
 
-/// <summary>What a copy's own files say about its WAL.</summary>
+/// <summary>The timeline history and WAL state of the local copy.</summary>
 /// <param name="IsOfBranch">The data belongs to the primary's branch, in which only in-sync copies were promoted.</param>
 /// <param name="WasConfirmedAfter">Returns true if a record after the position is known to have reached all in-sync copies.</param>
 internal sealed record OwnWal(WalHistory History, bool IsOfBranch, Func<ulong, bool> WasConfirmedAfter)
