@@ -13,13 +13,13 @@ system_parts=(owners python-faults client-faults cluster quorum configuration fe
     install upgrade package native network-recipes guests guest-storage guest-nfs guest-drbd guest-drbd-witness
     guest-drbd-procedures guest-drbd-settings guest-gfs2 guest-ocfs2 guest-serial-ipvs rpm distributed-lock host-names scale stand-in
     debian-13 guest-gfs2-pacemaker year lab aspnet shared-state state ties host-addresses patch-day ansible alerts generative
-    generative-mutant release)
+    generative-mutant release hosts manual-setup patch-day-12 host-addresses-12 generative-12)
 
 # A part selects the tests whose full name contains one of these strings.
 declare -A system_filters=(
     [quorum]='EndToEnd.QuorumPartitionTests EndToEnd.WitnessTests EndToEnd.TwoNodeDocumentTests'
     [configuration]='EndToEnd.Managed. EndToEnd.Setup. EndToEnd.NodeListChangeTests'
-    [fencing]='EndToEnd.Fencing EndToEnd.Watchdog EndToEnd.MaintenanceTests'
+    [fencing]='EndToEnd.Fencing EndToEnd.Watchdog EndToEnd.MaintenanceTests EndToEnd.MountTests'
     [diagnosis]='EndToEnd.Diagnosis.'
     [migration]='EndToEnd.MovingTests'
     [differential]='EndToEnd.Differential.'
@@ -30,6 +30,8 @@ declare -A system_filters=(
     [shared-state]='EndToEnd.SharedState.CursorTests'
     [state]='SharedState.CounterTests SharedState.SessionTests SharedState.LargeStateTests SharedState.FrozenInstanceTests'
     [ties]='EndToEnd.Ties. EndToEnd.WitnessCommandTests'
+    [hosts]='EndToEnd.Hosts.'
+    [manual-setup]='EndToEnd.ManualSetup.'
     [lab]='EndToEnd.LabTests'
     [host-addresses]='EndToEnd.HostAddresses.'
     [patch-day]='EndToEnd.PatchDay.'
@@ -106,41 +108,38 @@ system_cluster() {
 }
 
 # Each quorum mode and the witness through partitions.
-system_quorum() { run_system_part quorum '^tests/system/EndToEnd/'; }
+system_quorum() { run_lab_part quorum; }
 
 # Joining nodes, applying and repairing a managed configuration, and key rotation.
-system_configuration() { run_system_part configuration '^tests/system/EndToEnd/'; }
+system_configuration() { run_lab_part configuration; }
 
 # Fence devices that fail, are slow or report a false result; watchdogs; and clean stops, holds and services started by hand, which must
 # fence nobody.
-system_fencing() { run_system_part fencing '^tests/system/EndToEnd/'; }
+system_fencing() { run_lab_part fencing; }
 
 # Breaks a running cluster in many ways, and checks that mbr status names the fault and that its advice repairs it.
-system_diagnosis() { run_system_part diagnosis '^tests/system/EndToEnd/'; }
+system_diagnosis() { run_lab_part diagnosis; }
 
 # Takes over from Debian's heartbeat, keepalived and ucarp while they serve.
-system_migration() { run_system_part migration '^tests/system/EndToEnd/'; }
+system_migration() { run_lab_part migration; }
 
-# In the lab: keepalived and heartbeat beside the unedited imports of their files, through the same faults. Compares who serves and which
+# keepalived and heartbeat beside the unedited imports of their files, through the same faults. Compares who serves and which
 # scripts were called.
 system_differential() { run_lab_part differential; }
 
 # VRRP and CARP against Debian's keepalived and ucarp, virtual MAC addresses and routes.
-system_routers() { run_system_part routers '^tests/system/EndToEnd/'; }
+system_routers() { run_lab_part routers; }
 
 # Compares imported configurations with crm_simulate, takes over from Debian's Pacemaker while it serves, and goes back.
 # MEMBERSHIP_CIB_DIR adds a folder of CIBs.
 system_pacemaker() {
     tests/system/unpack-packages.sh pacemaker || echo "could not unpack Pacemaker: the tests that need it are skipped"
-    run_system_part pacemaker '^tests/(system/EndToEnd|integration/Daemon.Tests)/'
+    run_lab_part pacemaker '^tests/(system/EndToEnd|integration/Daemon.Tests)/'
 }
 
 # Debian's corosync libraries and tools on membership-corosync, where their output must equal that on corosync; misbehaving clients; and
 # Pacemaker with fencing through five faults.
-system_corosync() {
-    tests/system/unpack-packages.sh pacemaker corosync || echo "could not unpack corosync and its clients: their tests are skipped"
-    run_system_part corosync '^tests/system/EndToEnd/'
-}
+system_corosync() { run_lab_part corosync; }
 
 # A leader's cursor through the loss of each node.
 system_shared-state() { run_system_part shared-state '^tests/system/EndToEnd/'; }
@@ -178,53 +177,59 @@ system_host-names() { run_system_part host-names '^tests/system/EndToEnd/'; }
 system_browser() { run_lab_part browser; }
 
 # Debian's OCF agents with their real programs.
-system_agents() {
-    tests/system/unpack-packages.sh agents services || echo "could not unpack the agents and their programs: their tests are skipped"
-    run_system_part agents '^tests/(system/EndToEnd|integration/Cli.Tests)/'
-}
+system_agents() { run_lab_part agents '^tests/(system/EndToEnd|integration/Cli.Tests)/'; }
 
 # The firewall pair with Debian's conntrackd, and a link that is as slow as a serial line.
-system_network-recipes() {
-    tests/system/unpack-packages.sh firewall || echo "could not unpack conntrackd: its test is skipped"
-    run_system_part network-recipes '^tests/system/EndToEnd/'
-}
+system_network-recipes() { run_lab_part network-recipes; }
 
-# Containers under podman and systemd-nspawn, on an image that the test builds.
-system_containers() {
-    tests/system/unpack-packages.sh containers || echo "could not unpack podman and systemd-nspawn: their tests are skipped"
-    run_system_part containers '^tests/system/EndToEnd/'
-}
+# Containers under podman and systemd-nspawn, also through a reboot; and nodes that run in the project's own image.
+system_containers() { run_lab_part containers; }
 
-# run_lab_part PART: builds the lab's image first, so that no test waits for it.
+# run_lab_part PART [PROJECT_PATTERN]: builds the lab's image first, so that no test waits for it.
 run_lab_part() {
     tests/system/Lab/image.sh >/dev/null || echo "could not build the image of the lab"
-    run_system_part "$1" '^tests/system/EndToEnd/'
+    run_system_part "$1" "${2:-^tests/system/EndToEnd/}"
 }
 
 # The cables, power switches and confinement of the lab itself (tests/system/Lab): Debian hosts with systemd and real services.
 system_lab() { run_lab_part lab; }
 
-# In the lab: each cable and each path of a pair, of a pair with a witness and of three nodes, compared with mbr whatif. The tables appear
+# Each cable and each path of a pair, of a pair with a witness and of three nodes, compared with mbr whatif. The tables appear
 # in .build/ties.
 system_ties() { run_lab_part ties; }
 
-# In the lab: virtual IPs while systemd-networkd or NetworkManager removes and restores the host's own addresses.
+# Virtual IPs while systemd-networkd or NetworkManager removes and restores the host's own addresses.
 system_host-addresses() { run_lab_part host-addresses; }
 
-# In the lab: needrestart, package upgrades and reboots.
+# needrestart, package upgrades and reboots.
 system_patch-day() { run_lab_part patch-day; }
 
-# In the lab: Debian's Ansible builds, changes and repairs a cluster with the packaged role.
+# The part host-addresses on Debian 12.
+system_host-addresses-12() { MEMBERSHIP_LAB_DEBIAN=12 system_host-addresses; }
+
+# The part patch-day on Debian 12.
+system_patch-day-12() { MEMBERSHIP_LAB_DEBIAN=12 system_patch-day; }
+
+# The part generative on Debian 12.
+system_generative-12() { MEMBERSHIP_LAB_DEBIAN=12 system_generative; }
+
+# A systemd that hangs on a frozen unit, and OpenSSL's FIPS mode.
+system_hosts() { run_lab_part hosts; }
+
+# The manual's procedures for an unmanaged cluster, with a check for split brain after each command.
+system_manual-setup() { run_lab_part manual-setup; }
+
+# Debian's Ansible builds, changes and repairs a cluster with the packaged role.
 system_ansible() { run_lab_part ansible; }
 
-# In the lab: power losses of the owner and of the sender of alerts reach a webhook, a command and a mailbox. A service that keeps
+# Power losses of the owner and of the sender of alerts reach a webhook, a command and a mailbox. A service that keeps
 # crashing is one incident, also in Alertmanager.
 system_alerts() {
     tests/system/unpack-packages.sh alertmanager || echo "could not unpack prometheus-alertmanager"
     run_lab_part alerts
 }
 
-# In the lab: real services through the faults and operations that MEMBERSHIP_TEST_SEED draws, for MEMBERSHIP_FAULT_MINUTES. See
+# Real services through the faults and operations that MEMBERSHIP_TEST_SEED draws, for MEMBERSHIP_FAULT_MINUTES. See
 # tests/system/EndToEnd/Generative/README.md.
 system_generative() { prepare_generative && run_generative .build/native; }
 
@@ -257,21 +262,17 @@ system_generative-mutant() {
 
 # Debian's PostgreSQL through each kind of fault, including damaged WAL, full disks and an administrator's changes, while clients write;
 # and Redis with roles through its OCF agent. MEMBERSHIP_FAULT_ROUNDS sets the number of faults.
-system_databases() {
-    tests/system/unpack-packages.sh agents databases || echo "could not unpack PostgreSQL and Redis: their tests are skipped"
-    run_system_part databases '^tests/system/EndToEnd/'
-}
+system_databases() { run_lab_part databases; }
 
 # PostgreSQL's parameters, backups, recovery and upgrades as the manual describes them. With micromamba, also version 14 and the newest
 # one from conda-forge. Also the rolling upgrade from 0.2.0 under a running database, with the build that the part "upgrade" uses.
 system_postgresql-manual() {
-    tests/system/unpack-packages.sh databases || echo "could not unpack PostgreSQL: its tests are skipped"
     tests/system/unpack-postgresql.sh 14 newest || echo "could not install the other versions of PostgreSQL: their tests are skipped"
     bash -c '. tests/system/Upgrade/builds.sh && find_build e68b6136' >/dev/null || echo "could not build 0.2.0: its test is skipped"
-    run_system_part postgresql-manual '^tests/system/EndToEnd/'
+    run_lab_part postgresql-manual
 }
 
-# In the lab: pgbench through PgBouncer across ten switchovers and restarts.
+# pgbench through PgBouncer across ten switchovers and restarts.
 system_postgresql-pool() { run_lab_part postgresql-pool; }
 
 # DistributedLock's documented behaviour on real daemons and, as a control, on its own provider with Debian's Redis.
@@ -290,9 +291,8 @@ system_distributed-lock() {
 system_aspnet() {
     local code=0 logs=(.build/aspnet-control.log)
     with_redis run_projects 'Depth!=system' tests/integration/AspNetCore.Tests/*.csproj | tee "${logs[-1]}" || code=1
-    tests/system/Lab/image.sh >/dev/null || echo "could not build the image of the lab"
     logs+=(.build/aspnet-recipe.log)
-    run_system_part aspnet '^tests/(system/EndToEnd|integration/Packages.Tests)/' | tee "${logs[-1]}" || code=1
+    run_lab_part aspnet '^tests/(system/EndToEnd|integration/Packages.Tests)/' | tee "${logs[-1]}" || code=1
     add_up "${logs[@]}"
     return "$code"
 }
@@ -444,7 +444,7 @@ system_upgrade() {
     tests/system/Upgrade/run.sh | tee "${logs[-1]}" || code=1
     # These tests use the builds of both releases that run.sh has just made.
     logs+=(.build/upgrade-systemd.log)
-    run_system_part upgrade '^tests/system/EndToEnd/' | tee "${logs[-1]}" || code=1
+    run_lab_part upgrade | tee "${logs[-1]}" || code=1
     add_up "${logs[@]}"
     return "$code"
 }

@@ -9,12 +9,8 @@ set -euo pipefail
 declare -A sets=(
     [agents]='resource-agents'
     [alertmanager]='prometheus-alertmanager'
-    [services]='apache2 nginx mariadb-server postgresql slapd ldap-utils bind9 bind9-dnsutils bind9-host postfix rsync curl wget psmisc e2fsprogs kmod'
-    [firewall]='conntrack conntrackd procps'
     [host-firewalls]='ufw firewalld iptables dbus-daemon'
-    [containers]='podman runc netavark aardvark-dns iptables systemd-container busybox-static'
     [haproxy]='haproxy apache2-utils'
-    [corosync]='libcpg-dev libquorum-dev libvotequorum-dev libcmap-dev libcfg-dev libcorosync-common-dev libqb-dev dlm-controld sbd'
     [databases]='postgresql-15 pgbackrest redis-server redis-tools'
     [legacy]='heartbeat keepalived ucarp'
     [pacemaker]='pacemaker pacemaker-cli-utils corosync crmsh resource-agents'

@@ -38,27 +38,33 @@ public sealed class DebianLab : IDisposable
     /// <summary>Boots the hosts n1, n2 and so on, with the programs under test.</summary>
     /// <param name="output">Receives each command with its output, and at the end the journals.</param>
     public DebianLab(Action<string> output, int hosts = 3, NetworkService network = NetworkService.Networkd)
+        : this(
+            output, [.. Enumerable.Range(1, hosts).Select(static number => $"n{number}")],
+            "--network", network == NetworkService.Networkd ? "networkd" : "NetworkManager")
     {
-        _output = output;
-        Names = [.. Enumerable.Range(1, hosts).Select(static number => $"n{number}")];
-        Create(
-            "--network", network == NetworkService.Networkd ? "networkd" : "NetworkManager",
-            "--programs", Path.GetFullPath(Path.Join(ExecutablesUnderTest.DaemonPath, "../..")),
-            "--checkout", Environment.GetEnvironmentVariable("MEMBERSHIP_LAB_CHECKOUT") ?? ExecutablesUnderTest.RepositoryRoot);
     }
 
-    /// <summary>Boots hosts from another root file system, with one IPv4 network and no additional software.</summary>
-    public DebianLab(Action<string> output, IReadOnlyList<string> names, string root)
+    /// <summary>Boots hosts with these names.</summary>
+    /// <param name="options">Options of <c>lab.sh up</c>, such as <c>--release</c>, <c>--subnets</c> or <c>--root</c>.</param>
+    public DebianLab(Action<string> output, IReadOnlyList<string> names, params string[] options)
     {
         (_output, Names) = (output, names);
-        Create("--root", root);
+        string[] programs = options.Contains("--root") ? [] : ["--programs", Programs, "--checkout", Checkout];
+        Control(["up", "--owner", $"{Environment.ProcessId}", "--hosts", string.Join(' ', Names), .. programs, .. options]);
     }
+
+    /// <summary>The major version of the hosts' PostgreSQL.</summary>
+    public static string PostgresVersion => Environment.GetEnvironmentVariable("MEMBERSHIP_LAB_DEBIAN") == "12" ? "15" : "17";
 
     /// <summary>The host names. The first host has the address 10.0.0.1, and so on.</summary>
     public IReadOnlyList<string> Names { get; }
 
     /// <summary>The directory that all hosts see as <c>/lab</c>.</summary>
     public string SharedDirectory => $"{Folder}/shared";
+
+    private static string Programs => Path.GetFullPath(Path.Join(ExecutablesUnderTest.DaemonPath, "../.."));
+
+    private static string Checkout => Environment.GetEnvironmentVariable("MEMBERSHIP_LAB_CHECKOUT") ?? ExecutablesUnderTest.RepositoryRoot;
 
     private string Folder => $"/var/tmp/membership-lab/{_name}";
 
@@ -84,6 +90,32 @@ public sealed class DebianLab : IDisposable
     /// <summary>Runs a shell script that may fail, without logging it.</summary>
     public (int Code, string Output, string Error) Execute(string host, string script) => ExecuteScript(["run", host, script]);
 
+    /// <summary>Starts a program on a host, and collects its output while it runs.</summary>
+    public LabCommand Start(string host, params IEnumerable<string> command) =>
+        new(DaemonProcess.StartProgram("env", null, null, [$"LAB={_name}", Script, "exec", host, .. command]));
+
+    /// <summary>Runs a shell script on the disk of a host that is off.</summary>
+    public string Rescue(string host, string script) => Check($"{host} (off)# {script}", ExecuteScript(["rescue", host, script]));
+
+    /// <summary>Copies a file or folder of this machine to <c>/lab/NAME</c>, and returns that path.</summary>
+    public string Share(string source, string name)
+    {
+        ExternalCommand.Run("cp", "-rLT", source, Path.Join(SharedDirectory, name));
+        return $"/lab/{name}";
+    }
+
+    /// <summary>Replaces the programs and units of an earlier release on all hosts with those under test. Restarts nothing.</summary>
+    public void InstallCurrentBuild()
+    {
+        foreach (var program in (string[])["mbr", "membershipd", "membership-keeper"]) Share(Path.Join(Programs, program), program);
+        var units = Share(Path.Join(Checkout, "packaging/systemd"), "units");
+        foreach (var host in Names)
+            Run(host, $$"""
+                for path in /usr/bin/mbr /usr/sbin/membership{d,-keeper}; do ln -sf /lab/${path##*/}/${path##*/} $path; done
+                cp {{units}}/membership* /usr/lib/systemd/system && systemctl daemon-reload
+                """);
+    }
+
     /// <summary>Repeats a shell script until it succeeds, by default for two minutes.</summary>
     public Task WaitUntilAsync(string host, string script, TimeSpan? limit = null)
     {
@@ -95,13 +127,18 @@ public sealed class DebianLab : IDisposable
     public Task WaitUntilRunningAsync(string resource, string host, TimeSpan? limit = null) => WaitUntilAsync(
         host, $"list=$(mbr resource list) || true; echo \"$list\"; grep -Eq '^ *{resource} .*running +{host}' <<<\"$list\"", limit);
 
-    /// <summary>Writes a file on a running host. A script becomes executable.</summary>
-    public void WriteFile(string host, string path, string text)
+    /// <summary>Writes a file on a running host. A script becomes executable, and a secret readable only by root.</summary>
+    public void WriteFile(string host, string path, string text, bool isSecret = false)
     {
-        var mode = text.StartsWith("#!", StringComparison.Ordinal) ? "755" : "644";
+        var mode = text.StartsWith("#!", StringComparison.Ordinal) ? "755" : isSecret ? "600" : "644";
         var encoded = Convert.ToBase64String(Encoding.UTF8.GetBytes(text));
         Check($"{host}: write {path}", Execute(host, $"base64 -d <<<'{encoded}' | install -D -m {mode} /dev/stdin '{path}'"));
     }
+
+    /// <summary>Returns the lines of a file on a host, or none if the file does not exist or the host is off.</summary>
+    public string[] ReadLines(string host, string path) => File.Exists(GetPath(host, path)) ? File.ReadAllLines(GetPath(host, path)) : [];
+
+    public bool IsRunning(string host) => Directory.Exists(GetPath(host, "/"));
 
     /// <summary>Returns false also if the host is off.</summary>
     public bool HasAddress(string host, string address) =>
@@ -195,9 +232,6 @@ public sealed class DebianLab : IDisposable
 
         UnexpectedErrorCollector.ThrowIfAnyIn(log);
     }
-
-    private void Create(params string[] options) =>
-        Control(["up", "--owner", $"{Environment.ProcessId}", "--hosts", string.Join(' ', Names), .. options]);
 
     private void Control(params string[] arguments) => Check($"lab.sh {string.Join(' ', arguments)}", ExecuteScript(arguments));
 

@@ -13,7 +13,7 @@ public sealed class EarlierReleaseFactAttribute : FactAttribute
     {
         Commit = commit;
         var build = FindBuild(commit);
-        if (NamespaceTestRequirements.DescribeMissing(FencingTests.RequiredTools.Split(' ')) is { } reason) Skip = reason;
+        if (DebianLab.DescribeMissing() is { } reason) Skip = reason;
         else if (!Directory.Exists(build)) Skip = $"{build} does not exist. ./test.sh system upgrade builds it.";
         Timeout = TestTimeoutMilliseconds;
     }
@@ -21,7 +21,7 @@ public sealed class EarlierReleaseFactAttribute : FactAttribute
     public string Commit { get; }
 
     /// <summary>Returns the programs of a release, as <c>tests/system/Upgrade/run.sh</c> builds or finds them.</summary>
-    internal static string FindBuild(string commit) => Path.Combine(
+    private static string FindBuild(string commit) => Path.Combine(
         ExecutablesUnderTest.RepositoryRoot,
         Environment.GetEnvironmentVariable($"MEMBERSHIP_BUILD_{commit}") is { Length: > 0 } existing
             ? existing

@@ -8,20 +8,19 @@ namespace Membership.EndToEnd;
 /// <summary>Tests exclusive resources on hosts that the cluster fences and powers on again through their fence devices.</summary>
 public sealed class FencingTests(ITestOutputHelper output)
 {
-    internal const string RequiredTools = "perl python3 nsenter unshare setsid systemctl";
     private const int MillisecondsPerMinute = 60_000;
 
     [Trait("Depth", "system")]
-    [RootFact(RequiredTools, Timeout = 10 * MillisecondsPerMinute)]
+    [LabFact(Timeout = 10 * MillisecondsPerMinute)]
     public async Task In_a_partitioned_two_node_cluster_one_node_survives_and_the_fenced_node_rejoins()
     {
         await using var pair = await FencedCluster.StartAsync(FencedCluster.TwoNodes, output.WriteLine);
         var startCount = pair.CountStarts("db");
         await AssertFailoverAsync(pair, "disk", "the link between the two nodes failed", _ =>
-            RunAsync(pair, SystemdHosts.SwitchHostName, $"{TwoNodeFaultScenarios.IsolatePortsCommandPrefix} on; done"));
+            Task.Run(() => pair.Hosts.SilencePath("n1", "n2")));
         await Eventually.HoldsAsync("n2 is powered on again", FencedCluster.WaitTimeout, () =>
             pair.FenceDevices.GetRequests(FencedCluster.PduAddress).Contains("on 2"));
-        await RunAsync(pair, SystemdHosts.SwitchHostName, $"{TwoNodeFaultScenarios.IsolatePortsCommandPrefix} off; done");
+        pair.Hosts.Heal();
         await pair.WaitUntilHealthyAsync();
         Assert.Equal(startCount, pair.CountStarts("db"));   // The node that ran db kept running it.
         Assert.DoesNotContain("off 1", pair.FenceDevices.GetRequests(FencedCluster.PduAddress));
@@ -29,13 +28,12 @@ public sealed class FencingTests(ITestOutputHelper output)
     }
 
     [Trait("Depth", "system")]
-    [RootFact(RequiredTools, Timeout = 4 * MillisecondsPerMinute)]
+    [LabFact(Timeout = 4 * MillisecondsPerMinute)]
     public async Task Exclusive_resource_of_three_nodes_fails_over_once_its_node_is_fenced()
     {
         await using var cluster = await FencedCluster.StartAsync(FencedCluster.ThreeNodes, output.WriteLine);
-        var machines = cluster.Hosts;
 
-        await AssertFailoverAsync(cluster, "db", "its host lost power", machines.PowerOffAsync);
+        await AssertFailoverAsync(cluster, "db", "its host lost power", machine => CrashAsync(cluster, machine));
         await cluster.WaitUntilHealthyAsync();
 
         await AssertFailoverAsync(cluster, "db", "its node was isolated", machine => IsolateAsync(cluster, machine));
@@ -51,13 +49,13 @@ public sealed class FencingTests(ITestOutputHelper output)
     /// Tests a two-node cluster. The PDU still reports power for a host that has died, so each node waits for its turn to fence.
     /// </summary>
     [Trait("Depth", "system")]
-    [RootFact(RequiredTools, Timeout = 4 * MillisecondsPerMinute)]
+    [LabFact(Timeout = 4 * MillisecondsPerMinute)]
     public async Task Exclusive_resource_of_two_nodes_fails_over_once_its_node_is_fenced_or_confirmed_down()
     {
         await using var pair = await FencedCluster.StartAsync(FencedCluster.TwoNodes, output.WriteLine);
         await AssertFailoverAsync(
             pair, "db", $"its host lost power, in a two-node cluster with a fencing delay of {FencedCluster.FencingDelay.TotalSeconds} s",
-            pair.Hosts.PowerOffAsync);
+            machine => CrashAsync(pair, machine));
         await pair.WaitUntilHealthyAsync();
 
         await TestHostAndFenceDeviceFailureAsync(pair);
@@ -74,19 +72,19 @@ public sealed class FencingTests(ITestOutputHelper output)
         await AssertFailoverAsync(
             cluster, "db", "its host and fence device failed, and an operator confirmed that it is down", async machine =>
             {
-                await cluster.Hosts.PowerOffAsync(machine);
+                cluster.Hosts.Crash(machine);
                 var problem = await cluster.WaitForProblemAsync(other, "db", machine, "do not answer");
                 Assert.Equal($"mbr node confirm-down {machine}", problem.Command);
                 await RunAsync(cluster, other, problem.Command);
             });
         cluster.FenceDevices.ClearBehavior(FencedCluster.PduAddress, $"dead.{lost[1..]}");
-        await cluster.Hosts.BootAsync(lost);
+        cluster.Hosts.PowerOn(lost);
         // Otherwise its fence devices are reported as a problem until their next check.
         await RunAsync(cluster, other, $"mbr fence test {lost}");
     }
 
     [Trait("Depth", "system")]
-    [RootFact(RequiredTools, Timeout = 10 * MillisecondsPerMinute)]
+    [LabFact(Timeout = 10 * MillisecondsPerMinute)]
     public async Task Fence_device_that_falsely_reports_success_never_causes_a_second_owner()
     {
         await using var cluster = await FencedCluster.StartAsync(FencedCluster.ThreeNodes, output.WriteLine);
@@ -98,13 +96,13 @@ public sealed class FencingTests(ITestOutputHelper output)
         Assert.Equal(3, cluster.FenceDevices.GetRequests(FencedCluster.PduAddress).Count(line => line == $"off {isolated[1..]}"));
         Assert.Equal(startCount, cluster.CountStarts("db"));
 
-        cluster.Hosts.Network.SetAllLinksPlugged(int.Parse(isolated[1..], null), plugged: true);
+        cluster.Hosts.PlugCable(isolated);
         await cluster.WaitForStartAsync("db", startCount);
         cluster.AssertNoSecondOwner();
     }
 
     [Trait("Depth", "system")]
-    [RootFact(RequiredTools, Timeout = 10 * MillisecondsPerMinute)]
+    [LabFact(Timeout = 10 * MillisecondsPerMinute)]
     public async Task Slow_or_partly_unreachable_fence_devices_never_cause_a_second_owner()
     {
         await using var cluster = await FencedCluster.StartAsync(FencedCluster.ThreeNodes, output.WriteLine);
@@ -139,9 +137,11 @@ public sealed class FencingTests(ITestOutputHelper output)
         Assert.NotEqual(lost, next.Machine);
     }
 
+    private static Task CrashAsync(FencedCluster cluster, string machine) => Task.Run(() => cluster.Hosts.Crash(machine));
+
     private static Task IsolateAsync(FencedCluster cluster, string machine) =>
-        Task.Run(() => cluster.Hosts.Network.SetAllLinksPlugged(int.Parse(machine[1..], null), plugged: false));
+        Task.Run(() => cluster.Hosts.PullCable(machine));
 
     private static Task RunAsync(FencedCluster cluster, string machine, string line) =>
-        Task.Run(() => cluster.Hosts.RunOrFail(machine, line));
+        Task.Run(() => cluster.Hosts.Run(machine, line));
 }

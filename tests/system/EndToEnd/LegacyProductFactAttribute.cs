@@ -4,7 +4,7 @@ using Xunit;
 namespace Membership.EndToEnd;
 
 /// <summary>
-/// Marks a migration test that needs a legacy product such as heartbeat. If the product is missing, the test is skipped with a reason.
+/// Marks a test that needs an unpacked product such as keepalived. If the product is missing, the test is skipped with a reason.
 /// </summary>
 public sealed class LegacyProductFactAttribute : FactAttribute
 {
@@ -13,7 +13,7 @@ public sealed class LegacyProductFactAttribute : FactAttribute
     public LegacyProductFactAttribute(string program)
     {
         if (NamespaceTestRequirements.DescribeMissing([]) is { } reason) Skip = reason;
-        else if (!File.Exists(Path.Combine(DocumentationTestHosts.LegacyProductsDirectory, program)))
+        else if (!File.Exists(Path.Combine(DebianPackageSets.Locate("legacy"), program)))
             Skip = $"{program} is not unpacked. Run as root: tests/system/unpack-packages.sh legacy";
         Timeout = TestTimeoutMilliseconds;
     }

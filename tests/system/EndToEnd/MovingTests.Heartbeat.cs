@@ -13,12 +13,12 @@ public sealed partial class MovingTests
     /// </summary>
     private static readonly TimeSpan HeartbeatStartTimeout = TimeSpan.FromSeconds(60);
 
-    [LegacyProductFact("usr/libexec/heartbeat/heartbeat")]
+    [LabFact]
     [Trait("Depth", "system")]
     public async Task Migration_from_running_heartbeat_and_rollback_work_as_documented()
     {
-        using var pair = new DocumentationTestHosts(["clustnode1", "clustnode2"], output.WriteLine, hasLegacyProducts: true);
-        var blocks = DocumentationTestHosts.ReadCodeBlocks("migration/from-heartbeat.md")
+        using var pair = new ManualHosts(["clustnode1", "clustnode2"], output.WriteLine);
+        var blocks = ManualHosts.ReadCodeBlocks("migration/from-heartbeat.md")
             .Select(static block =>
                 block with
                 {
@@ -29,8 +29,8 @@ public sealed partial class MovingTests
             .ToList();
         foreach (var machine in (string[])["clustnode1", "clustnode2"])
         {
-            pair.WriteFile(machine, "/etc/init.d/httpd", InitScript, ExecutableFileMode);
-            pair.WriteFile(machine, "/etc/ha.d/authkeys", "auth 1\n1 sha1 secret\n");
+            pair.Lab.WriteFile(machine, "/etc/init.d/httpd", InitScript);
+            pair.Lab.WriteFile(machine, "/etc/ha.d/authkeys", "auth 1\n1 sha1 secret\n", isSecret: true);
         }
 
         foreach (var block in blocks.Where(static block => block.File is not null)) await pair.RunBlockAsync(block);
@@ -38,7 +38,7 @@ public sealed partial class MovingTests
         Task WaitUntilHeartbeatServesAsync() =>
             Eventually.HoldsAsync(
                 "heartbeat runs the service", HeartbeatStartTimeout,
-                () => pair.HasAddress("clustnode1", VirtualIp) && !pair.HasAddress("clustnode2", VirtualIp)
+                () => pair.Lab.HasAddress("clustnode1", VirtualIp) && !pair.Lab.HasAddress("clustnode2", VirtualIp)
                     && RunsOnlyOn(pair, "httpd", "clustnode1", "clustnode2"));
         await WaitUntilHeartbeatServesAsync();
 

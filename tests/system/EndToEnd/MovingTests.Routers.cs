@@ -10,7 +10,7 @@ public sealed partial class MovingTests
     private const string RollbackSection = "The way back";
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
 
-    [LegacyProductFact("usr/sbin/keepalived")]
+    [LabFact]
     [Trait("Depth", "system")]
     public Task Migration_from_running_keepalived_and_rollback_work_as_documented() =>
         MigrateAndRollBackAsync("migration/from-keepalived.md", "lb1", "lb2", static async pair =>
@@ -20,7 +20,7 @@ public sealed partial class MovingTests
                 await pair.RunAsync(machine, "touch /run/haproxy.sock; systemctl enable --now keepalived");
         });
 
-    [LegacyProductFact("usr/sbin/ucarp")]
+    [LabFact]
     [Trait("Depth", "system")]
     public Task Migration_from_running_ucarp_and_rollback_work_as_documented() =>
         MigrateAndRollBackAsync("migration/from-ucarp.md", "gate1", "gate2", static async pair =>
@@ -32,13 +32,13 @@ public sealed partial class MovingTests
     /// <summary>Runs a migration guide and its rollback on two hosts. The first host is the preferred owner of the virtual IP.</summary>
     /// <param name="startLegacyProduct">Starts the legacy product on both hosts, after the guide's files have been installed.</param>
     private async Task MigrateAndRollBackAsync(
-        string document, string first, string second, Func<DocumentationTestHosts, Task> startLegacyProduct)
+        string document, string first, string second, Func<ManualHosts, Task> startLegacyProduct)
     {
-        using var pair = new DocumentationTestHosts([first, second], output.WriteLine, hasLegacyProducts: true);
-        var blocks = DocumentationTestHosts.ReadCodeBlocks(document);
+        using var pair = new ManualHosts([first, second], output.WriteLine);
+        var blocks = ManualHosts.ReadCodeBlocks(document);
         Task WaitUntilFirstIsSoleOwnerAsync() =>
             Eventually.HoldsAsync($"only {first} has the virtual IP", WaitTimeout, () =>
-                pair.HasAddress(first, VirtualIp) && !pair.HasAddress(second, VirtualIp));
+                pair.Lab.HasAddress(first, VirtualIp) && !pair.Lab.HasAddress(second, VirtualIp));
 
         foreach (var block in blocks.Where(static block => block.File is not null)) await pair.RunBlockAsync(block);
         await startLegacyProduct(pair);
@@ -77,11 +77,11 @@ public sealed partial class MovingTests
     /// the first host has the address both before and after the query of the second.
     /// </summary>
     private static async Task<int> CountOverlapsAsync(
-        DocumentationTestHosts pair, string one, string other, CancellationToken cancellationToken)
+        ManualHosts pair, string one, string other, CancellationToken cancellationToken)
     {
         var times = 0;
         for (; !cancellationToken.IsCancellationRequested; await Task.Delay(PollInterval, CancellationToken.None))
-            if (pair.HasAddress(one, VirtualIp) && pair.HasAddress(other, VirtualIp) && pair.HasAddress(one, VirtualIp)) times++;
+            if (pair.Lab.HasAddress(one, VirtualIp) && pair.Lab.HasAddress(other, VirtualIp) && pair.Lab.HasAddress(one, VirtualIp)) times++;
         return times;
     }
 }

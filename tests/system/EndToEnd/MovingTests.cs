@@ -11,8 +11,7 @@ namespace Membership.EndToEnd;
 public sealed partial class MovingTests(ITestOutputHelper output)
 {
     private const string VirtualIp = "10.0.0.100";
-    private const UnixFileMode ExecutableFileMode = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
-    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(60);
 
     /// <summary>An init script in the style of the old heartbeat tutorials. It logs each start and stop of its service.</summary>
     private const string InitScript = """
@@ -37,26 +36,26 @@ public sealed partial class MovingTests(ITestOutputHelper output)
             for end in pem key; do scp -p $node.$end $node:/etc/membership/node.$end; done
             scp -p ca.pem $node:/etc/membership/
         done
-        setsid nohup membershipd --witness >>/var/lib/log 2>&1 </dev/null &
+        systemctl enable --now membership-witness
         """;
 
     private const string WitnessQuorumConfiguration =
         "quorum: { mode: majority, witness: { address: \"10.0.0.3:5403\", algorithm: ffsplit, ca_file: ca.pem, certificate_file: "
         + "node.pem, key_file: node.key, timeout: 1s } }";
 
-    [RootFact]
+    [LabFact]
     [Trait("Depth", "system")]
     public async Task Classic_heartbeat_pair_migrates_as_documented_and_survives_host_and_link_failures()
     {
-        using var pair = new DocumentationTestHosts(["clustnode1", "clustnode2"], output.WriteLine);
+        using var pair = new ManualHosts(["clustnode1", "clustnode2"], output.WriteLine);
         foreach (var machine in (string[])["clustnode1", "clustnode2"])
         {
-            pair.WriteFile(machine, "/etc/init.d/httpd", InitScript, ExecutableFileMode);
-            pair.WriteFile(machine, "/etc/ha.d/authkeys", "auth 1\n1 crc\n");
+            pair.Lab.WriteFile(machine, "/etc/init.d/httpd", InitScript);
+            pair.Lab.WriteFile(machine, "/etc/ha.d/authkeys", "auth 1\n1 crc\n", isSecret: true);
         }
 
-        var blocks = DocumentationTestHosts.ReadCodeBlocks("migration/from-heartbeat.md");
-        foreach (var block in blocks.Where(static block => block.Section != "The way back"))
+        var blocks = ManualHosts.ReadCodeBlocks("migration/from-heartbeat.md");
+        foreach (var block in blocks.Where(static block => block.Section != RollbackSection))
             await pair.RunBlockAsync(
                 block with
                 {
@@ -69,29 +68,29 @@ public sealed partial class MovingTests(ITestOutputHelper output)
 
         PowerOff(pair, "clustnode1", "httpd");
         await WaitForSoleOwnerAsync(pair, "clustnode2", "clustnode1");
-        await pair.PowerOnAsync("clustnode1");
+        pair.Lab.PowerOn("clustnode1");
         await WaitForSoleOwnerAsync(pair, "clustnode1", "clustnode2");   // auto_failback on
         PowerOff(pair, "clustnode1", "httpd");
         PowerOff(pair, "clustnode2", "httpd");
-        await pair.PowerOnAsync("clustnode2");                 // A node that boots alone waits for initdead, then starts the service.
+        pair.Lab.PowerOn("clustnode2");                 // A node that boots alone waits for initdead, then starts the service.
         await WaitForSoleOwnerAsync(pair, "clustnode2", "clustnode1");
-        await pair.PowerOnAsync("clustnode1");
+        pair.Lab.PowerOn("clustnode1");
         await WaitForSoleOwnerAsync(pair, "clustnode1", "clustnode2");
         AssertSingleOwner(pair, "httpd", "clustnode1", "clustnode2");
 
-        pair.SetPartitioned();
+        pair.Lab.SilencePath("clustnode1", "clustnode2");
         await Eventually.HoldsAsync("both nodes run the service", WaitTimeout, () =>
             IsRunning(pair, "httpd", "clustnode1") && IsRunning(pair, "httpd", "clustnode2"));
         Assert.Contains("may run it too", await pair.RunAsync("clustnode1", "mbr why httpd"), StringComparison.Ordinal);
-        pair.SetPartitioned(false);
+        pair.Lab.Heal();
         await WaitForSoleOwnerAsync(pair, "clustnode1", "clustnode2");
 
-        foreach (var block in blocks.Where(static block => block.Section == "The way back")) await pair.RunBlockAsync(block);
+        await pair.RunBlockAsync(blocks.First(static block => block.Section == RollbackSection));
         Assert.False(IsRunning(pair, "httpd", "clustnode1") || IsRunning(pair, "httpd", "clustnode2"));
         Assert.Equal(13, blocks.Count(static block => block.File is null));
     }
 
-    [RootFact]
+    [LabFact]
     [Trait("Depth", "system")]
     public Task Migrated_pair_with_a_witness_never_runs_a_service_twice_during_failures() => Task.WhenAll(
         Task.Run(() => TestFailuresWithWitnessAsync(new ResourceGroup("node1", VirtualIp, "httpd"))),
@@ -101,16 +100,16 @@ public sealed partial class MovingTests(ITestOutputHelper output)
 
     private async Task TestFailuresWithWitnessAsync(params ResourceGroup[] groups)
     {
-        using var pair = new DocumentationTestHosts(["node1", "node2", "witness"], output.WriteLine);
+        using var pair = new ManualHosts(["node1", "node2", "witness"], output.WriteLine);
         foreach (var machine in (string[])["node1", "node2"])
         {
             foreach (var service in groups.SelectMany(static group => group.Services))
-                pair.WriteFile(machine, $"/etc/init.d/{service}", InitScript, ExecutableFileMode);
-            pair.WriteFile(machine, "/etc/ha.d/authkeys", "auth 1\n1 crc\n");
-            pair.WriteFile(
+                pair.Lab.WriteFile(machine, $"/etc/init.d/{service}", InitScript);
+            pair.Lab.WriteFile(machine, "/etc/ha.d/authkeys", "auth 1\n1 crc\n", isSecret: true);
+            pair.Lab.WriteFile(
                 machine, "/etc/ha.d/ha.cf",
                 "keepalive 200ms\ndeadtime 1\nucast eth0 10.0.0.1\nucast eth0 10.0.0.2\nnode node1 node2\nauto_failback on\n");
-            pair.WriteFile(
+            pair.Lab.WriteFile(
                 machine, "/etc/ha.d/haresources",
                 string.Concat(
                     groups.Select(static group => $"{group.PreferredNode} {group.Address} {string.Join(' ', group.Services)}\n")));
@@ -129,8 +128,8 @@ public sealed partial class MovingTests(ITestOutputHelper output)
                 "systemctl enable --now membershipd; ln -s $(command -v mbr) /usr/local/sbin/hb_standby; "
                 + "ln -s $(command -v mbr) /usr/local/sbin/hb_takeover");
         bool IsAt(ResourceGroup group, string owner) =>
-            group.Services.All(service => RunsOnlyOn(pair, service, owner, Other(owner))) && pair.HasAddress(owner, group.Address)
-            && !pair.HasAddress(Other(owner), group.Address);
+            group.Services.All(service => RunsOnlyOn(pair, service, owner, Other(owner))) && pair.Lab.HasAddress(owner, group.Address)
+            && !pair.Lab.HasAddress(Other(owner), group.Address);
         bool AllOnPreferredNode() => groups.All(group => IsAt(group, group.PreferredNode));
         bool AllOn(string owner) => groups.All(group => IsAt(group, owner));
         await Eventually.HoldsAsync("each group on its preferred node", WaitTimeout, AllOnPreferredNode);
@@ -141,11 +140,11 @@ public sealed partial class MovingTests(ITestOutputHelper output)
         await Eventually.HoldsAsync("each group back on its preferred node", WaitTimeout, AllOnPreferredNode);
         PowerOff(pair, "node1", [.. groups.SelectMany(static group => group.Services)]);
         await Eventually.HoldsAsync("all groups on the surviving node", WaitTimeout, () => AllOn("node2"));
-        await pair.PowerOnAsync("node1");
+        pair.Lab.PowerOn("node1");
         await Eventually.HoldsAsync("each group on its preferred node after the repair", WaitTimeout, AllOnPreferredNode);
-        pair.SetPartitioned();
+        pair.Lab.SilencePath("node1", "node2");
         await Eventually.HoldsAsync("all groups in one partition", WaitTimeout, () => AllOn("node1") || AllOn("node2"));
-        pair.SetPartitioned(false);
+        pair.Lab.Heal();
         await Eventually.HoldsAsync("each group on its preferred node after the partition healed", WaitTimeout, AllOnPreferredNode);
 
         foreach (var service in groups.SelectMany(static group => group.Services)) AssertSingleOwner(pair, service, "node1", "node2");
@@ -153,32 +152,29 @@ public sealed partial class MovingTests(ITestOutputHelper output)
         static string Other(string machine) => machine == "node1" ? "node2" : "node1";
     }
 
-    private static Task WaitForSoleOwnerAsync(DocumentationTestHosts pair, string owner, string other) =>
+    private static Task WaitForSoleOwnerAsync(ManualHosts pair, string owner, string other) =>
         Eventually.HoldsAsync($"only {owner} runs the service", WaitTimeout, () =>
-            pair.HasAddress(owner, VirtualIp) && !pair.HasAddress(other, VirtualIp) && RunsOnlyOn(pair, "httpd", owner, other));
+            pair.Lab.HasAddress(owner, VirtualIp) && !pair.Lab.HasAddress(other, VirtualIp) && RunsOnlyOn(pair, "httpd", owner, other));
 
-    private static bool RunsOnlyOn(DocumentationTestHosts pair, string service, string owner, string other) =>
+    private static bool RunsOnlyOn(ManualHosts pair, string service, string owner, string other) =>
         IsRunning(pair, service, owner) && !IsRunning(pair, service, other);
 
-    private static bool IsRunning(DocumentationTestHosts pair, string service, string machine) =>
-        pair.ReadLines(machine, $"/run/{service}.pid").Count > 0;
+    private static bool IsRunning(ManualHosts pair, string service, string machine) =>
+        pair.Lab.ReadLines(machine, $"/run/{service}.pid").Length > 0;
 
     /// <summary>Simulates a power loss, and logs the stop of each running service, which the init script can no longer do.</summary>
-    private static void PowerOff(DocumentationTestHosts pair, string machine, params string[] services)
+    private static void PowerOff(ManualHosts pair, string machine, params string[] services)
     {
         var now = File.ReadAllText("/proc/uptime").Split(' ')[0];
         string[] ran = [.. services.Where(service => IsRunning(pair, service, machine))];
-        pair.PowerOff(machine);
-        foreach (var service in ran)
-            pair.WriteFile(
-                machine, $"/var/lib/{service}",
-                string.Join('\n', pair.ReadLines(machine, $"/var/lib/{service}").Append($"stop {now}")) + "\n");
+        pair.Lab.PowerOff(machine);
+        foreach (var service in ran) pair.Lab.Rescue(machine, $"echo stop {now} >>/var/lib/{service}");
     }
 
     /// <summary>Asserts from the start and stop logs that a service never ran on two hosts at once.</summary>
-    private static void AssertSingleOwner(DocumentationTestHosts pair, string service, params string[] machines)
+    private static void AssertSingleOwner(ManualHosts pair, string service, params string[] machines)
     {
-        var runs = machines.SelectMany(machine => pair.ReadLines(machine, $"/var/lib/{service}").Chunk(2).Select(run => (
+        var runs = machines.SelectMany(machine => pair.Lab.ReadLines(machine, $"/var/lib/{service}").Chunk(2).Select(run => (
             Machine: machine, From: At(run[0]), To: run.Length > 1 ? At(run[1]) : double.MaxValue)))
             .OrderBy(static run => run.From)
             .ToList();

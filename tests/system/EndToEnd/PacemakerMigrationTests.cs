@@ -80,27 +80,12 @@ public sealed class PacemakerMigrationTests(ITestOutputHelper output)
 
         """;
 
-    /// <summary>Adds the units that the hosts' replacement for systemctl lacks. Each host has its own process table.</summary>
-    private const string Systemctl = """
-        #!/bin/bash
-        stop() { for pid in "$@"; do kill "$pid"; while kill -0 "$pid" 2>/dev/null; do sleep 0.05; done; done; }
-        case "$*" in
-            'enable --now corosync') corosync >>/var/log/corosync.out 2>&1 </dev/null ;;
-            'enable --now pacemaker') setsid nohup pacemakerd >>/var/log/pacemaker.out 2>&1 </dev/null & ;;
-            'disable --now corosync') stop $(pidof corosync) ;;
-            'disable --now pacemaker') stop $(pidof pacemakerd) ;;
-            'stop membership-keeper') stop $(pidof membership-keeper) ;;
-            *) exec membership-systemctl "$@" ;;
-        esac
-
-        """;
-
-    [PackagedHostFact("pacemaker")]
+    [LabFact]
     [Trait("Depth", "system")]
     public async Task Migration_from_running_Pacemaker_and_back_restarts_no_service()
     {
-        using var hosts = new DocumentationTestHosts(Hosts, output.WriteLine, packageSets: ["pacemaker"]);
-        var blocks = DocumentationTestHosts.ReadCodeBlocks("migration/from-pacemaker.md");
+        using var hosts = new ManualHosts(Hosts, output.WriteLine);
+        var blocks = ManualHosts.ReadCodeBlocks("migration/from-pacemaker.md");
         await StartPacemakerAsync(hosts);
         await AssertUndisturbedAsync(hosts);
 
@@ -115,13 +100,13 @@ public sealed class PacemakerMigrationTests(ITestOutputHelper output)
         await AssertUndisturbedAsync(hosts);
     }
 
-    [PackagedHostFact("pacemaker")]
+    [LabFact]
     [Trait("Depth", "system")]
     public async Task Services_that_were_adopted_from_Pacemaker_can_be_stopped_and_moved()
     {
-        using var hosts = new DocumentationTestHosts(Hosts, output.WriteLine, packageSets: ["pacemaker"]);
+        using var hosts = new ManualHosts(Hosts, output.WriteLine);
         await StartPacemakerAsync(hosts);
-        foreach (var block in DocumentationTestHosts.ReadCodeBlocks("migration/from-pacemaker.md")
+        foreach (var block in ManualHosts.ReadCodeBlocks("migration/from-pacemaker.md")
             .Where(static block => block.Section != WayBack))
             await hosts.RunBlockAsync(block);
 
@@ -130,32 +115,23 @@ public sealed class PacemakerMigrationTests(ITestOutputHelper output)
         Assert.Equal(["cache 1 alive", "mail 1 alive", "web 1 alive"], await DescribeServicesAsync(hosts, "alpha"));
         Assert.Equal(["cache 1 alive", "mail 1 ended"], await DescribeServicesAsync(hosts, "beta"));
         Assert.Equal(["cache 1 alive", "web 1 ended"], await DescribeServicesAsync(hosts, "gamma"));
-        Assert.Equal([true, false, false], Hosts.Select(host => hosts.HasAddress(host, "10.0.0.100")));
+        Assert.Equal([true, false, false], Hosts.Select(host => hosts.Lab.HasAddress(host, "10.0.0.100")));
     }
 
-    private static async Task StartPacemakerAsync(DocumentationTestHosts hosts)
+    private static async Task StartPacemakerAsync(ManualHosts hosts)
     {
         foreach (var host in Hosts)
         {
-            await hosts.RunAsync(host, """
-                mv /usr/local/sbin/systemctl /usr/local/sbin/membership-systemctl
-                echo hacluster:x:797:797::/var/lib/pacemaker:/bin/false >>/etc/passwd
-                echo haclient:x:797: >>/etc/group
-                mkdir -p /var/lib/pacemaker/{cib,pengine,cores} /var/log/pacemaker /var/log/crmsh /run/resource-agents /run/crm
-                chown -R hacluster:haclient /var/lib/pacemaker /var/log/pacemaker /run/crm
-                chmod 755 /var/lib /var/log
-                """);
-            hosts.WriteFile(host, "/usr/local/sbin/systemctl", Systemctl);
-            hosts.WriteFile(host, "/etc/corosync/corosync.conf", CorosyncConfiguration);
-            hosts.WriteFile(host, "/etc/init.d/mail", InitScript);
-            foreach (var service in (string[])["web", "mail", "cache"]) hosts.WriteFile(host, $"/usr/local/sbin/{service}", Service);
+            hosts.Lab.WriteFile(host, "/etc/corosync/corosync.conf", CorosyncConfiguration);
+            hosts.Lab.WriteFile(host, "/etc/init.d/mail", InitScript);
+            foreach (var service in (string[])["web", "mail", "cache"]) hosts.Lab.WriteFile(host, $"/usr/local/sbin/{service}", Service);
 
             // The address is only ever added once, so a removal is a restart.
             await hosts.RunAsync(host, "setsid nohup ip -4 monitor address >/var/lib/addresses 2>&1 </dev/null &");
             await hosts.RunAsync(host, "systemctl enable --now corosync");
         }
 
-        hosts.WriteFile("alpha", "/etc/cluster.crm", PacemakerConfiguration);
+        hosts.Lab.WriteFile("alpha", "/etc/cluster.crm", PacemakerConfiguration);
         await hosts.RunAsync("alpha", """
             export HOME=/var/cache CIB_file=/var/cache/cib.xml
             cibadmin --empty >$CIB_file
@@ -169,22 +145,22 @@ public sealed class PacemakerMigrationTests(ITestOutputHelper output)
         await hosts.RunAsync("alpha", "crm_resource --clear -r mail; crm_resource --clear -r site; crm_resource --wait");
     }
 
-    private static async Task AssertUndisturbedAsync(DocumentationTestHosts hosts)
+    private static async Task AssertUndisturbedAsync(ManualHosts hosts)
     {
         Assert.Equal(["cache 1 alive"], await DescribeServicesAsync(hosts, "alpha"));
         Assert.Equal(["cache 1 alive", "mail 1 alive"], await DescribeServicesAsync(hosts, "beta"));
         Assert.Equal(["cache 1 alive", "web 1 alive"], await DescribeServicesAsync(hosts, "gamma"));
-        Assert.Equal([false, false, true], Hosts.Select(host => hosts.HasAddress(host, "10.0.0.100")));
+        Assert.Equal([false, false, true], Hosts.Select(host => hosts.Lab.HasAddress(host, "10.0.0.100")));
         Assert.Equal(
             [0, 0, 1],
-                Hosts.Select(host => hosts.ReadLines(host, "/var/lib/addresses")
+                Hosts.Select(host => hosts.Lab.ReadLines(host, "/var/lib/addresses")
                 .Count(static line => line.Contains(".100/", StringComparison.Ordinal))));
     }
 
     /// <summary>
     /// Returns, for each service that has ever run on a host, the number of starts and whether the first process is alive.
     /// </summary>
-    private static async Task<string[]> DescribeServicesAsync(DocumentationTestHosts hosts, string host) =>
+    private static async Task<string[]> DescribeServicesAsync(ManualHosts hosts, string host) =>
         (await hosts.RunAsync(host, """
             for log in /var/lib/*.starts; do
                 echo "$(basename "$log" .starts) $(wc -l <"$log") $(kill -0 "$(head -1 "$log")" 2>/dev/null && echo alive || echo ended)"

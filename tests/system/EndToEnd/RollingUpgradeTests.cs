@@ -1,5 +1,6 @@
 using System.Globalization;
 using Membership.EndToEnd.Diagnosis;
+using Membership.Namespaces;
 using Xunit;
 using Xunit.Abstractions;
 
@@ -45,22 +46,21 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output)
 
     private async Task TestUpgradeAsync(ClusterTopology topology, string release, int earlierVersion)
     {
-        await using var cluster = await FencedCluster.StartAsync(
-            topology, output.WriteLine, hosts => hosts.EarlierBuild = EarlierReleaseFactAttribute.FindBuild(release));
+        await using var cluster = await FencedCluster.StartAsync(topology, output.WriteLine, prepare: null, "--release", release);
         var (hosts, nodes, last) = (cluster.Hosts, topology.Nodes.ToList(), topology.Nodes.Last());
-        hosts.RunOrFail(
+        hosts.Run(
             "n1",
-            "set -e; mbr resource move db n1; mbr resource move disk n2; mbr resource move moved n1; mbr resource stop stopped; "
+            "mbr resource move db n1; mbr resource move disk n2; mbr resource move moved n1; mbr resource stop stopped; "
             + $"mbr resource hold disk; mbr node standby {last} --wait 0");
         await WaitUntilSettledAsync(cluster, nodes, "n1", earlierVersion);
         var startCounts = Array.ConvertAll(Services, cluster.CountStarts);
         var token = AcquireFencingToken(hosts, "n1");
-        foreach (var node in nodes) hosts.RunOrFail(node, $"setsid ip -oneline monitor address </dev/null >{AddressLog} 2>&1 &");
+        foreach (var node in nodes) hosts.Run(node, $"setsid ip -oneline monitor address </dev/null >{AddressLog} 2>&1 &");
 
-        foreach (var host in hosts.Names) hosts.InstallCurrentBuild(host);
+        hosts.InstallCurrentBuild();
         foreach (var witness in hosts.Names.Except(nodes))
         {
-            hosts.RunOrFail(witness, "systemctl restart membership-witness");
+            hosts.Run(witness, "systemctl restart membership-witness");
             await cluster.WaitForJsonAsync(
                 nodes[^1], "mbr quorum status", "the first decision of the restarted witness",
                 static quorum => quorum.GetProperty("witness") is var state && state.GetProperty("connected").GetBoolean()
@@ -71,9 +71,9 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output)
         {
             await WaitUntilSettledAsync(cluster, nodes, node, earlierVersion);
             // The order of the package's postinst script. In between, the new daemon works with the old keeper.
-            hosts.RunOrFail(node, "systemctl restart membershipd");
+            hosts.Run(node, "systemctl restart membershipd");
             if (node == last) await WaitUntilSettledAsync(cluster, nodes, node, CurrentVersion);
-            hosts.RunOrFail(node, "systemctl restart membership-keeper");
+            hosts.Run(node, "systemctl restart membership-keeper");
             await WaitUntilSettledAsync(cluster, nodes, node, node == last ? CurrentVersion : earlierVersion);
             var earlierToken = token;
             token = AcquireFencingToken(hosts, node);
@@ -83,22 +83,22 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output)
         foreach (var node in nodes) await WaitUntilSettledAsync(cluster, nodes, node, CurrentVersion);
 
         // The current daemon waits for a keeper that is just restarting, so the other order is safe too.
-        hosts.RunOrFail("n1", "systemctl restart membership-keeper && systemctl restart membershipd");
+        hosts.Run("n1", "systemctl restart membership-keeper && systemctl restart membershipd");
         await WaitUntilSettledAsync(cluster, nodes, "n1", CurrentVersion);
 
         Assert.Equal(startCounts, Array.ConvertAll(Services, cluster.CountStarts));
-        Assert.Equal("", hosts.Execute("n1", $"grep 'Deleted.* 10.98.0.100/' {AddressLog}").Output);
-        Assert.All(nodes.Skip(1), node => Assert.Equal("", hosts.Execute(node, $"grep ' 10.98.0.100/' {AddressLog}").Output));
+        Assert.Equal("", hosts.Execute("n1", $"grep 'Deleted.* 10.0.0.100/' {AddressLog}").Output);
+        Assert.All(nodes.Skip(1), node => Assert.Equal("", hosts.Execute(node, $"grep ' 10.0.0.100/' {AddressLog}").Output));
 
         // The new programs can stop what the old ones started, and grant it again.
-        hosts.RunOrFail("n1", $"set -e; mbr node online {last}; mbr resource release disk; mbr resource move disk n1");
+        hosts.Run("n1", $"mbr node online {last}; mbr resource release disk; mbr resource move disk n1");
         await cluster.WaitForFieldsAsync("n2", "disk", "state:running", "owner:n1");
         cluster.AssertNoSecondOwner();
         cluster.AssertNobodyFenced();
     }
 
-    private static ulong AcquireFencingToken(SystemdHosts hosts, string node) =>
-        ulong.Parse(hosts.RunOrFail(node, "mbr lock run upgrade --wait 30s -- printenv MBR_LOCK_TOKEN"), CultureInfo.InvariantCulture);
+    private static ulong AcquireFencingToken(DebianLab hosts, string node) =>
+        ulong.Parse(hosts.Run(node, "mbr lock run upgrade --wait 30s -- printenv MBR_LOCK_TOKEN"), CultureInfo.InvariantCulture);
 
     /// <summary>Waits until a node sees all nodes, the protocol version, the operator's settings and each resource on its node.</summary>
     private static async Task WaitUntilSettledAsync(FencedCluster cluster, List<string> nodes, string observer, int version)

@@ -14,7 +14,6 @@ namespace Membership.EndToEnd;
 /// </summary>
 public sealed class WatchdogTests(ITestOutputHelper output)
 {
-    private const string RequiredTools = "perl nsenter unshare setsid systemctl";
     private const string WatchdogDevicePath = "/var/lib/watchdog";
     private const int MillisecondsPerMinute = 60_000;
 
@@ -24,15 +23,15 @@ public sealed class WatchdogTests(ITestOutputHelper output)
     private static readonly ClusterTopology Topology =
         FencedCluster.ThreeNodes with { ExtraNodeKeys = static _ => $", watchdog: {{ device: {WatchdogDevicePath}, trusted: true }}" };
 
-    private static string KeeperExecutablePath { get; } = Path.Combine(
+    private static string KeeperDirectory { get; } = Path.Combine(
         ExecutablesUnderTest.RepositoryRoot, "tests/support/WatchedKeeper/bin",
         typeof(WatchdogTests).Assembly
             .GetCustomAttributes<AssemblyMetadataAttribute>()
             .Single(static attribute => attribute.Key == "Configuration").Value!,
-        "net10.0/membership-watched-keeper");
+        "net10.0");
 
     [Trait("Depth", "system")]
-    [RootFact(RequiredTools, Timeout = 10 * MillisecondsPerMinute)]
+    [LabFact(Timeout = 10 * MillisecondsPerMinute)]
     public async Task Resource_that_fails_to_stop_moves_only_after_the_watchdog_has_reset_its_host()
     {
         await using var cluster = await StartAsync();
@@ -47,7 +46,7 @@ public sealed class WatchdogTests(ITestOutputHelper output)
             return TimeSinceLastFeed(cluster, lost) > WatchdogTimeout;
         });
         Assert.Equal(startCount, cluster.CountStarts("disk"));
-        await cluster.Hosts.PowerOffAsync(lost);
+        cluster.Hosts.Crash(lost);
         output.WriteLine($"{lost} was reset {(DateTime.UtcNow - isolatedAt).TotalSeconds:0.0} s after it was isolated");
 
         var next = await cluster.WaitForStartAsync("disk", startCount);
@@ -57,7 +56,7 @@ public sealed class WatchdogTests(ITestOutputHelper output)
     }
 
     [Trait("Depth", "system")]
-    [RootFact(RequiredTools, Timeout = 10 * MillisecondsPerMinute)]
+    [LabFact(Timeout = 10 * MillisecondsPerMinute)]
     public async Task Isolated_host_that_stopped_its_exclusive_resources_is_not_reset()
     {
         await using var cluster = await StartAsync();
@@ -76,30 +75,31 @@ public sealed class WatchdogTests(ITestOutputHelper output)
     {
         var cluster = await FencedCluster.StartAsync(Topology, output.WriteLine, static machines =>
         {
+            var keeper = machines.Share(KeeperDirectory, "keeper");
             foreach (var machine in machines.Names)
             {
                 machines.WriteFile(machine, WatchdogDevicePath, "timer 1\n");
                 machines.WriteFile(
-                    machine, "/etc/systemd/user/membership-keeper.service.d/watched.conf",
-                    $"[Service]\nExecStart=\nExecStart={KeeperExecutablePath}\n");
+                    machine, "/etc/systemd/system/membership-keeper.service.d/watched.conf",
+                    $"[Service]\nExecStart=\nExecStart={keeper}/membership-watched-keeper\n");
             }
         });
         foreach (var machine in cluster.Hosts.Names)
             await Eventually.HoldsAsync($"self-fencing is active on {machine}", FencedCluster.WaitTimeout, () =>
-                cluster.Hosts.Execute(machine, $"grep 'watchdog self-fencing is active.*{WatchdogDevicePath}' /var/console").Code == 0);
+                cluster.Hosts.ReadJournal(machine, "--grep", $"watchdog self-fencing is active.*{WatchdogDevicePath}").Length > 0);
         return cluster;
     }
 
     private static TimeSpan TimeSinceLastFeed(FencedCluster cluster, string machine)
     {
-        var fed = cluster.Hosts.RunOrFail(machine, $"grep ^fed {WatchdogDevicePath} | tail -n 1").Trim().Split(' ')[1];
+        var fed = cluster.Hosts.Run(machine, $"grep ^fed {WatchdogDevicePath} | tail -n 1").Trim().Split(' ')[1];
         // The keeper and Stopwatch use the same monotonic clock.
         return Stopwatch.GetElapsedTime(long.Parse(fed, CultureInfo.InvariantCulture));
     }
 
     private static Task IsolateAsync(FencedCluster cluster, string machine) =>
-        Task.Run(() => cluster.Hosts.Network.SetAllLinksPlugged(int.Parse(machine[1..], null), plugged: false));
+        Task.Run(() => cluster.Hosts.PullCable(machine));
 
     private static Task RunAsync(FencedCluster cluster, string machine, string line) =>
-        Task.Run(() => cluster.Hosts.RunOrFail(machine, line));
+        Task.Run(() => cluster.Hosts.Run(machine, line));
 }

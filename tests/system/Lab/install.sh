@@ -30,8 +30,13 @@ for package in *.deb; do
         "${package%%_*}" "$(stat -c %s "$package")" "$(openssl sha256 -r "$package" | cut -c 1-64)"
 done >Packages
 echo 'deb [trusted=yes] file:/var/local/packages ./' >/etc/apt/sources.list
+rm -f /etc/apt/sources.list.d/*
 apt-get update
 dpkg --install membership.deb
 
-systemctl disable nginx mariadb postgresql pgbouncer keepalived heartbeat logd
-echo manual >/etc/postgresql/15/main/start.conf
+# Debian enables each service that it installs.
+services=(nginx mariadb postgresql pgbouncer keepalived heartbeat logd apache2 apache-htcacheclean slapd named redis-server rsync conntrackd
+    corosync pacemaker dlm sbd podman{,-auto-update,-clean-transient,-restart} netavark-{dhcp-proxy,firewalld-reload})
+for service in "${services[@]}"; do rm -f /etc/systemd/system/*.{wants,requires}/"$service".{service,socket}; done
+rm -f /etc/rc?.d/S*
+echo manual | tee /etc/postgresql/*/main/start.conf

@@ -4,8 +4,11 @@
 #   lab.sh up [OPTION...]             create the lab and boot its hosts
 #       --hosts 2|3|4|'NAME...'       default: 3, named n1, n2 and n3
 #       --network SERVICE             networkd (default) or NetworkManager
+#       --subnets 'NIC=PREFIX...'     default: eth0=10.0.0. eth1=10.0.1.
+#       --release COMMIT              install an earlier release, which is built if necessary
 #       --checkout FOLDER             the source of the units and maintainer scripts; default: this repository
 #       --programs FOLDER             default: .build/current of the checkout
+#       --layer FOLDER                add the files in this folder to each host
 #       --root FOLDER                 boot this system as it is, with one IPv4 network and no shared disks
 #       --owner PID                   remove the lab when this process ends
 #   lab.sh cluster [OPTION...] <YAML  start a managed cluster; YAML has "resources:" and other top-level keys
@@ -14,6 +17,8 @@
 #       --witness                     the last host is the witness instead of a node
 #   lab.sh shell HOST                 HOST may also be client, prober or switch
 #   lab.sh run HOST SCRIPT
+#   lab.sh exec HOST PROGRAM [ARGUMENT...]
+#   lab.sh rescue HOST SCRIPT         run it on the disk of a host that is off, without a network
 #   lab.sh journal HOST [OPTION...]   also works while the host is off
 #   lab.sh pull|plug HOST [NIC]       the host loses or regains its carrier; default: on all interfaces
 #   lab.sh silence HOST [NIC]         drop the frames of a port, which keeps its carrier
@@ -29,7 +34,7 @@
 #   lab.sh slow-mariadb START STOP    add these seconds to each start and stop of MariaDB
 #   lab.sh down                       remove the lab
 #
-# The variable LAB names the lab, so that several can run at once.
+# The variable LAB names the lab, so that several can run at once. MEMBERSHIP_LAB_DEBIAN=12 boots Debian 12 instead of 13.
 set -euo pipefail
 shopt -s nullglob
 umask 022
@@ -57,15 +62,19 @@ source "$here/lib/hosts.sh"
 source "$here/lib/power.sh"
 source "$here/lib/disks.sh"
 source "$here/lib/cluster.sh"
+source "$here/../Upgrade/builds.sh"
 
 up() {
-    local names=3 network=networkd checkout=$repository programs='' host
-    root='' owner=''
+    local names=3 network=networkd checkout=$repository programs='' subnets='eth0=10.0.0. eth1=10.0.1.' release='' host
+    root='' layer='' owner=''
     while (($#)); do
         (($# > 1)) || usage
         case $1 in
             --hosts) names=$2 ;;
             --network) network=$2 ;;
+            --subnets) subnets=$2 ;;
+            --release) release=$2 ;;
+            --layer) layer=$(realpath -e "$2") ;;
             --checkout) checkout=$(realpath -e "$2") ;;
             --programs) programs=$(realpath -e "$2") ;;
             --root) root=$(realpath -e "$2") ;;
@@ -79,19 +88,26 @@ up() {
     [[ ! -e $lab ]] || fail "the lab \"$LAB\" exists already. Remove it with \"lab.sh down\", or set LAB to another name."
     read -ra hosts <<<"$names"
     if [[ -n $root ]]; then
-        is_plain=true nics=(eth0)
+        is_plain=true subnets=eth0=10.0.0.
     else
-        is_plain=false nics=(eth0 eth1) programs=${programs:-$checkout/.build/current}
+        is_plain=false programs=${programs:-$checkout/.build/current}
+        [[ -z $release ]] || programs=$(cd "$repository" && find_build "$release") || fail "cannot build commit $release"
         [[ -x $programs/mbr/mbr ]] || fail "$programs has no programs. Build them with scripts/launch.sh --build-only."
         root=$("$here/image.sh")
     fi
+    read -ra subnets <<<"$subnets"
+    nics=("${subnets[@]%=*}") ipv4_prefixes=("${subnets[@]#*=}")
     cgroup=$(findmnt --raw --noheadings --first-only --types cgroup2 --output TARGET)$(sed -n 's/^0:://p' /proc/self/cgroup)/lab-$LAB
 
     install -d -m 700 "${lab%/*}"
     mkdir -p "$lab/shared" "$cgroup/background"
     ln -s "$cgroup" "$lab/cgroup"
-    declare -p hosts nics root owner is_plain cgroup >"$lab/settings"
+    declare -p hosts nics ipv4_prefixes root layer owner is_plain cgroup >"$lab/settings"
     trap down EXIT
+    if [[ -n $release ]]; then
+        checkout=$lab/release
+        mkdir "$checkout" && git -C "$repository" archive "$release" packaging src | tar -C "$checkout" -x
+    fi
     create_power_strip
     create_switch
     create_common_layer "$network" "$checkout" "$programs"
@@ -124,15 +140,17 @@ if [[ $verb != up ]]; then
     source "$lab/settings"
 fi
 case $verb in
-    journal | pull | plug | silence | silence-path | off | on | crash | boot | pause | resume | wait | reboot) require_host "${1:-}" ;;
+    rescue | journal | pull | plug | silence | silence-path | off | on | crash | boot | pause | resume | wait | reboot) require_host "${1:-}" ;;
 esac
 
 case $verb:$# in
     up:*) up "$@" ;;
     cluster:*) start_cluster "$@" ;;
     shell:1) enter "$1" env TERM="${TERM:-dumb}" bash -i ;;
-    run:[01]) usage ;;
+    run:[01] | exec:[01]) usage ;;
+    exec:*) enter "$@" ;;
     run:*) enter "$1" bash -eo pipefail -c "${*:2}" ;;
+    rescue:2) with_lock rescue "$@" ;;
     journal:*) journalctl --quiet --no-pager --output short-precise --directory "$lab/hosts/$1/disk/var/log/journal" "${@:2}" ;;
     pull:[12]) with_lock set_cables "$1" down "${@:2}" ;;
     plug:[12]) with_lock set_cables "$1" up "${@:2}" ;;

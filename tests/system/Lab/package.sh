@@ -32,7 +32,7 @@ Package: membership
 Version: 0~lab
 Architecture: $(dpkg --print-architecture)
 Maintainer: Membership project <root@localhost>
-Depends: libc6, libssl3
+Depends: libc6, libssl3t64 | libssl3
 Description: the build under test
 END
 dpkg-deb --build --root-owner-group -Znone "$files" "$3" >/dev/null

@@ -7,8 +7,6 @@ here=$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")
 version=$(sed -n '/^Version: /{s///p;q}' "$repository/Packages")
 export LAB=apt$$
 cd "$here/../../.."
-# shellcheck source=../Upgrade/builds.sh
-. "$here/../Upgrade/builds.sh"
 
 lab() { "$here/../Lab/lab.sh" "$@"; }
 fail() { echo "FAILED: $1" >&2; exit 1; }
@@ -27,11 +25,9 @@ await_health() {
     for host in n1 n2 n3; do await "$host" 'mbr check quorum && mbr check resources'; done
 }
 
-programs=$(find_build "$earlier") || fail "cannot build commit $earlier"
 work=$(mktemp -d)
 trap 'rm -rf "$work"; lab down' EXIT
-git archive "$earlier" packaging src | tar -C "$work" -x
-lab up --checkout "$work" --programs "$programs" --owner $$
+lab up --release "$earlier" --owner $$
 lab cluster <<END
 resources:
   - { name: web-ip, type: ip, address: 10.0.0.100/24, prefer: n2 }

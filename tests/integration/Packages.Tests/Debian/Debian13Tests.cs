@@ -1,4 +1,4 @@
-using Membership.Cli.Tests.Docs;
+using Membership.Manual;
 using Xunit;
 using Xunit.Abstractions;
 
@@ -25,7 +25,7 @@ public sealed class Debian13Tests(ITestOutputHelper output)
         "for node in n1 n2 n3; do ssh $node 'grep -qi master /run/resource-agents/Stateful-*' && echo $node; done; true";
 
     private static readonly string[] Names = ["n1", "n2", "n3"];
-    private static readonly ILookup<string, DocumentCommand> Tutorial = DebianSystem.ReadPage("guide/first-cluster.md");
+    private static readonly ILookup<string, ManualCommand> Tutorial = DebianSystem.ReadPage("guide/first-cluster.md");
 
     [DebootstrapFact]
     public async Task Cluster_agents_and_Pacemaker_work_with_the_versions_of_Debian_13()

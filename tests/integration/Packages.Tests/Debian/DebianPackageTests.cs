@@ -1,4 +1,4 @@
-using Membership.Cli.Tests.Docs;
+using Membership.Manual;
 using Xunit;
 using Xunit.Abstractions;
 using static Membership.Packages.Tests.Debian.DebianSystem;
@@ -37,7 +37,7 @@ public sealed class DebianPackageTests(ITestOutputHelper output)
         await system.OnFreshHostsAsync(Names, static hosts => Task.Run(new PacemakerChangeover(hosts, Names).Run));
     }
 
-    private static async Task FollowTutorialAsync(DebianTestHosts hosts, ILookup<string, DocumentCommand> sections)
+    private static async Task FollowTutorialAsync(DebianTestHosts hosts, ILookup<string, ManualCommand> sections)
     {
         var steps = sections.Where(static section => char.IsDigit(section.Key[0])).ToList();
         var setup = steps.Take(3).SelectMany(static section => section).ToList();
@@ -54,7 +54,7 @@ public sealed class DebianPackageTests(ITestOutputHelper output)
         Upgrade(hosts, sections["Upgrade and remove"]);
     }
 
-    private static async Task SetUpPairWithWitnessAsync(DebianTestHosts hosts, ILookup<string, DocumentCommand> tutorial)
+    private static async Task SetUpPairWithWitnessAsync(DebianTestHosts hosts, ILookup<string, ManualCommand> tutorial)
     {
         await hosts.TypeAsync(
         [
@@ -88,7 +88,7 @@ public sealed class DebianPackageTests(ITestOutputHelper output)
         hosts.Run(survivor, "until mbr check quorum; do sleep 0.1; done");
     }
 
-    private static void Upgrade(DebianTestHosts hosts, IEnumerable<DocumentCommand> commands)
+    private static void Upgrade(DebianTestHosts hosts, IEnumerable<ManualCommand> commands)
     {
         const string ShowDaemonState = "systemctl show --property MainPID,NRestarts,ActiveState membershipd";
         const string ListStateDirectory = "ls -A /var/lib/membership";

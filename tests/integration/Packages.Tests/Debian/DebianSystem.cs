@@ -1,4 +1,3 @@
-using Membership.Cli.Tests.Docs;
 using Membership.Manual;
 using Membership.Namespaces;
 using Xunit;
@@ -17,8 +16,8 @@ internal sealed class DebianSystem(Action<string> output) : IDisposable
     /// <summary>Built once. The test classes of one part share a collection, because two builds would disturb each other.</summary>
     private static string? _package;
 
-    public static ILookup<string, DocumentCommand> ReadPage(string name) =>
-        MarkdownCommands.ReadBySection(ManualPage.Read(name));
+    public static ILookup<string, ManualCommand> ReadPage(string name) =>
+        ManualCommands.ReadBySection(ManualPage.Read(name));
 
     /// <summary>Builds the system. The packages of the daemon and of the bridge are in root's home folder.</summary>
     /// <param name="install">The command that installs what the hosts need.</param>

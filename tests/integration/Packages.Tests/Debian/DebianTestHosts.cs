@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using Membership.Cli.Tests.Docs;
+using Membership.Manual;
 using Membership.Namespaces;
 using Xunit;
 
@@ -17,7 +17,7 @@ internal sealed class DebianTestHosts(string root, IReadOnlyList<string> names, 
 
     private static readonly string[] Invitations = ["mbr cluster invite", "mbr witness add", "mbr node replace"];
 
-    private readonly DebianLab _lab = new(output, names, root);
+    private readonly DebianLab _lab = new(output, names, "--root", root);
     private readonly Action<string> _output = output;
 
     /// <summary>Powers on a host and returns when systemd has finished booting. No unit may have failed.</summary>
@@ -57,9 +57,9 @@ internal sealed class DebianTestHosts(string root, IReadOnlyList<string> names, 
         [.. _lab.Names.Select(host => _lab.GetPath(host, folder)).Where(Directory.Exists).SelectMany(Directory.GetFiles)];
 
     /// <summary>Runs documented commands in order. An invitation stays open while the next command uses its token as TOKEN.</summary>
-    public async Task TypeAsync(IEnumerable<DocumentCommand> commands)
+    public async Task TypeAsync(IEnumerable<ManualCommand> commands)
     {
-        var pending = new Queue<DocumentCommand>(commands);
+        var pending = new Queue<ManualCommand>(commands);
         while (pending.TryDequeue(out var command))
         {
             if (!Invitations.Any(start => command.Text.StartsWith(start, StringComparison.Ordinal)))
@@ -78,7 +78,7 @@ internal sealed class DebianTestHosts(string root, IReadOnlyList<string> names, 
     }
 
     /// <summary>Runs a documented command on each of its hosts. Fails the test if an exit code differs from the documented one.</summary>
-    public void Run(DocumentCommand command)
+    public void Run(ManualCommand command)
     {
         foreach (var host in command.Machines)
         {

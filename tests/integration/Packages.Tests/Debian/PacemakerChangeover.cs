@@ -1,4 +1,4 @@
-using Membership.Cli.Tests.Docs;
+using Membership.Manual;
 using Xunit;
 
 namespace Membership.Packages.Tests.Debian;
@@ -44,7 +44,7 @@ internal sealed class PacemakerChangeover(DebianTestHosts hosts, IReadOnlyList<s
 
     private const string Corosync = "/usr/sbin/corosync", Bridge = "/usr/sbin/membership-corosync";
 
-    private readonly ILookup<string, DocumentCommand> _sections = DebianSystem.ReadPage("migration/corosync-clients.md");
+    private readonly ILookup<string, ManualCommand> _sections = DebianSystem.ReadPage("migration/corosync-clients.md");
 
     /// <summary>Returns the command that writes the corosync.conf of so many nodes.</summary>
     public static string WriteCorosyncConf(int nodes) => $$"""

@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using Membership.Cli.Tests.Docs;
+using Membership.Manual;
 using Xunit;
 using Xunit.Abstractions;
 using static Membership.Packages.Tests.Debian.DebianSystem;
@@ -16,8 +16,8 @@ public sealed class TutorialTests(ITestOutputHelper output)
     /// <summary>The sections that need a pair. <see cref="YearTests"/> types them.</summary>
     private static readonly string[] PairSections = ["Add a witness", "Replace the witness with a third node"];
 
-    private readonly ILookup<string, DocumentCommand> _firstCluster = ReadPage("guide/first-cluster.md");
-    private readonly ILookup<string, DocumentCommand> _backup = ReadPage("recipes/backup.md");
+    private readonly ILookup<string, ManualCommand> _firstCluster = ReadPage("guide/first-cluster.md");
+    private readonly ILookup<string, ManualCommand> _backup = ReadPage("recipes/backup.md");
     private readonly List<string> _typedRecoveries = [];
 
     [Trait("Depth", "system")]
@@ -115,7 +115,7 @@ public sealed class TutorialTests(ITestOutputHelper output)
         await RecoverAsync(hosts, "Recover from a lost majority");
 
         // The host has two addresses by now.
-        static DocumentCommand WithAddressOfN3(DocumentCommand command) =>
+        static ManualCommand WithAddressOfN3(ManualCommand command) =>
             command with { Text = command.Text.Replace("TOKEN", "TOKEN --address 10.0.0.13", StringComparison.Ordinal) };
     }
 

@@ -1,4 +1,4 @@
-using Membership.Cli.Tests.Docs;
+using Membership.Manual;
 using Xunit;
 using Xunit.Abstractions;
 using static Membership.Packages.Tests.Debian.DebianSystem;
@@ -17,7 +17,7 @@ public sealed class YearTests(ITestOutputHelper output)
         systemctl reload membership-witness && ls membership-witness/ | diff ~/state - && test $(wc -l <~/state) -gt 1
         """;
 
-    private readonly ILookup<string, DocumentCommand> _page = ReadPage("guide/changing.md");
+    private readonly ILookup<string, ManualCommand> _page = ReadPage("guide/changing.md");
 
     [Trait("Depth", "system")]
     [DebootstrapFact]
@@ -95,20 +95,20 @@ public sealed class YearTests(ITestOutputHelper output)
         hosts.Run("n1", "mbr quorum status | grep '2 of 2 votes'");
     }
 
-    private static async Task TypeAsync(DebianTestHosts hosts, IEnumerable<DocumentCommand> section)
+    private static async Task TypeAsync(DebianTestHosts hosts, IEnumerable<ManualCommand> section)
     {
         await TypeWithoutEditingAsync(hosts, [.. section]);
         WaitUntilServed(hosts);
     }
 
     /// <summary>Types a section that moves no address, so that not one request may fail.</summary>
-    private static async Task TypeUnnoticedAsync(DebianTestHosts hosts, IEnumerable<DocumentCommand> section)
+    private static async Task TypeUnnoticedAsync(DebianTestHosts hosts, IEnumerable<ManualCommand> section)
     {
         await TypeWithoutEditingAsync(hosts, [.. section]);
         AssertNoRequestFailed(hosts);
     }
 
-    private static Task TypeWithoutEditingAsync(DebianTestHosts hosts, DocumentCommand[] commands)
+    private static Task TypeWithoutEditingAsync(DebianTestHosts hosts, ManualCommand[] commands)
     {
         Assert.NotEmpty(commands);
         Assert.All(commands, static command => Assert.DoesNotMatch(@"\b(scp|ssh|sed|edit)\b", command.Text));

@@ -3,7 +3,7 @@ namespace Membership.EndToEnd.Agents;
 /// <summary>One agent of Debian's resource-agents, and the shell scripts with which a test sets up, uses and breaks its service.</summary>
 /// <param name="Name">The resource's name.</param>
 /// <param name="Keys">The resource's keys apart from its name and type.</param>
-/// <param name="Install">Does on each node what the package's installation and the operator would do.</param>
+/// <param name="Install">Prepares the service on each node.</param>
 /// <param name="Request">Succeeds only if the service works on this node, and returns the stored value if it has one.</param>
 /// <param name="Break">Ends the service behind the cluster's back.</param>
 internal sealed record AgentCase(string Name, string Keys, string Install, string Request, string Break)
@@ -41,7 +41,7 @@ internal sealed record AgentCase(string Name, string Keys, string Install, strin
     private static AgentCase Apache => new(
         "apache", """agent: "heartbeat:apache", parameters: { statusurl: "http://127.0.0.1/server-status" }""",
         """
-        for module in mpm_event authz_core authz_host dir status; do a2enmod -q $module; done
+        a2dissite -q 000-default
         printf 'ServerName test\nDocumentRoot /srv/www\n<Directory /srv/www>\nRequire all granted\n</Directory>\n' \
             >/etc/apache2/sites-enabled/test.conf
         mkdir -p /srv/www; hostname >/srv/www/index.html
@@ -51,17 +51,12 @@ internal sealed record AgentCase(string Name, string Keys, string Install, strin
     private static AgentCase Nginx => new(
         // The agent's validate-all rejects its own default of status10url.
         "nginx", """agent: "heartbeat:nginx", parameters: { status10url: "http://127.0.0.1:81/" }""",
-        """echo 'server { listen 81; return 200 $hostname; }' >/etc/nginx/sites-enabled/test""",
+        """echo 'server { listen 81; return 200 $hostname; }' >/etc/nginx/sites-enabled/default""",
         "curl -fsS -m 5 http://127.0.0.1:81/ | grep $(hostname)", KillWithChildren("/run/nginx.pid"));
 
     private static AgentCase MariaDb => new(
         "mysql", """agent: "heartbeat:mysql", with: data, parameters: { datadir: /srv/data/mysql }""",
-        $"""
-        {AddUser("mysql", 801)}
-        ln -sf mariadb.cnf /etc/mysql/my.cnf
-        printf '[mysqld]\ninnodb_log_file_size=8M\ninnodb_buffer_pool_size=32M\n' >/etc/mysql/mariadb.conf.d/99-small.cnf
-        install -d -o mysql -g mysql /var/log/mysql
-        """,
+        "install -d -o mysql -g mysql /var/log/mysql",
         "mariadb -e 'select * from shop.items' | grep stored",
         // mysqld_safe, the server's parent, would restart it without the cluster.
         "server=$(cat /run/mysqld/mysqld.pid); kill -9 $(ps -o ppid= -p $server) $server")
@@ -74,8 +69,7 @@ internal sealed record AgentCase(string Name, string Keys, string Install, strin
         "pgsql",
         """agent: "heartbeat:pgsql", with: data, """
         + "parameters: { pgctl: /usr/local/sbin/pg_ctl, pgdata: /srv/data/pgsql, socketdir: /var/run/postgresql }",
-        $"""
-        {AddUser("postgres", 802)}
+        """
         rm -rf /etc/postgresql/*
         ln -s $(ls -v /usr/lib/postgresql/*/bin/pg_ctl | tail -n 1) /usr/local/sbin/pg_ctl
         """,
@@ -90,8 +84,7 @@ internal sealed record AgentCase(string Name, string Keys, string Install, strin
 
     private static AgentCase Slapd => new(
         "slapd", """agent: "heartbeat:slapd", with: data, parameters: { config: /etc/ldap/slapd.conf, user: openldap, group: openldap }""",
-        $"""
-        {AddUser("openldap", 803)}
+        """
         printf '%s\n' 'include /etc/ldap/schema/core.schema' 'pidfile /run/slapd/slapd.pid' 'modulepath /usr/lib/ldap' \
             'moduleload back_mdb' 'database mdb' 'suffix o=shop' 'rootdn o=shop' 'rootpw test' 'directory /srv/data/ldap' \
             >/etc/ldap/slapd.conf
@@ -107,18 +100,13 @@ internal sealed record AgentCase(string Name, string Keys, string Install, strin
 
     private static AgentCase Named => new(
         "named", """agent: "heartbeat:named", parameters: { named_user: bind }""",
-        $$"""
-        {{AddUser("bind", 804)}}
-        echo 'options { directory "/var/cache/bind"; recursion no; dnssec-validation no; };' >/etc/bind/named.conf.options
-        rndc-confgen -a -u bind; chown bind /var/cache/bind
-        """,
+        """echo 'options { directory "/var/cache/bind"; recursion no; dnssec-validation no; };' >/etc/bind/named.conf.options""",
         "dig +short +tries=1 +time=2 @127.0.0.1 localhost | grep -x 127.0.0.1", KillWithChildren("/run/named/named.pid"));
 
     private static AgentCase Postfix => new(
         "postfix", """agent: "heartbeat:postfix" """,
-        $"""
-        {AddUser("postfix", 805)}
-        groupadd --force postdrop; chown postfix /var/lib/postfix
+        """
+        apt-get install postfix; systemctl disable --now postfix
         cp /usr/share/postfix/master.cf.dist /etc/postfix/master.cf
         printf '%s\n' 'compatibility_level = 3.6' "myhostname = $(hostname).test" 'inet_protocols = ipv4' 'alias_maps =' \
             'smtpd_peername_lookup = no' 'maillog_file = /var/log/postfix.log' >/etc/postfix/main.cf
@@ -134,10 +122,6 @@ internal sealed record AgentCase(string Name, string Keys, string Install, strin
         "rsync --timeout=5 rsync://127.0.0.1/files/ | grep index.html",
         // After SIGKILL the PID file would remain, and this agent then fails every monitor and start until an operator deletes it.
         "kill $(cat /run/rsyncd.pid)");
-
-    /// <summary>Adds an account, with the same ID on all nodes, unless the test's host has one with that name.</summary>
-    private static string AddUser(string name, int id) =>
-        $"id {name} || {{ groupadd --gid {id} {name}; useradd --system --uid {id} --gid {id} --home-dir / {name}; }}";
 
     private static string KillWithChildren(string pidFile) =>
         $"read -r main <{pidFile}; kill -STOP $main; kill -9 $main $(pgrep -P $main)";

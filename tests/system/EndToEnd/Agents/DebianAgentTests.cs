@@ -1,4 +1,3 @@
-using Membership.Namespaces;
 using Xunit;
 using Xunit.Abstractions;
 
@@ -9,26 +8,23 @@ namespace Membership.EndToEnd.Agents;
 /// the services and n3 votes and gives the commands.
 /// </summary>
 [Trait("Depth", "system")]
-public sealed class DebianAgentTests(ITestOutputHelper output) : IDisposable
+public sealed class DebianAgentTests(ITestOutputHelper output)
 {
     private const string ServerPrograms = "apache2|nginx|mariadbd|mysqld_safe|postgres|slapd|named|master|qmgr|pickup|rsync";
+    private const string DataDisk = "/dev/shared-files", SpareDisk = "/dev/shared-db";
     private static readonly string[] Nodes = ["n1", "n2", "n3"];
 
-    private readonly string _directory = Directory.CreateTempSubdirectory("membership-disks.").FullName;
-    private readonly List<string> _loopDevices = [];
     private readonly List<AgentCase> _cases = [];   // Those that have not failed.
     private readonly List<string> _failures = [];
 
-    [PackagedHostFact("agents", "services")]
+    [LabFact]
     public async Task Services_start_recover_from_a_kill_fail_over_with_their_data_and_stop()
     {
-        _cases.AddRange(AgentCase.CreateAll(CreateDisk("data"), CreateDisk("spare")));
-        using var hosts = new DocumentationTestHosts(Nodes, output.WriteLine, packageSets: ["agents", "services"]);
+        _cases.AddRange(AgentCase.CreateAll(DataDisk, SpareDisk));
+        using var hosts = new ManualHosts(Nodes, output.WriteLine);
         await InstallAsync(hosts);
 
-        foreach (var node in Nodes) await hosts.RunAsync(node, "systemctl start membershipd");
-        await hosts.RunAsync("n1", "grep 'data: is running' /var/lib/log", isRepeated: true);
-        await ForEachAsync(each => hosts.RunAsync("n1", $"grep '{each.Name}: is running' /var/lib/log", isRepeated: true));
+        await ForEachAsync(each => hosts.RunAsync("n1", $"{ManualHosts.Log} | grep '{each.Name}: is running'", isRepeated: true));
         await ForEachAsync(each => hosts.RunAsync("n1", each.Store));
         await AssertServedAsync(hosts, "n1");
         await AssertNotServedAsync(hosts, "n2");
@@ -37,7 +33,7 @@ public sealed class DebianAgentTests(ITestOutputHelper output) : IDisposable
         {
             if (each.Break.Length == 0) return;
             await hosts.RunAsync("n1", each.Break);
-            await hosts.RunAsync("n1", $"(($(grep -c '{each.Name}: is running' /var/lib/log) > 1))", isRepeated: true);
+            await hosts.RunAsync("n1", $"(($({ManualHosts.Log} | grep -c '{each.Name}: is running') > 1))", isRepeated: true);
         });
         await AssertServedAsync(hosts, "n1");
 
@@ -46,54 +42,29 @@ public sealed class DebianAgentTests(ITestOutputHelper output) : IDisposable
         await AssertNotServedAsync(hosts, "n1");
 
         await hosts.RunAsync("n3", "mbr node online n1");
-        hosts.PowerOff("n2");
+        hosts.Lab.PowerOff("n2");
         await hosts.RunAsync("n3", "mbr node confirm-down n2", isRepeated: true);
         await AssertServedAsync(hosts, "n1");
 
         foreach (var each in _cases.AsEnumerable().Reverse()) await hosts.RunAsync("n3", $"mbr resource stop {each.Name}");
         await AssertNotServedAsync(hosts, "n1");
-        foreach (var device in _loopDevices) ExternalCommand.Run("e2fsck", "-fn", device);
+        await hosts.RunAsync("n1", $"e2fsck -fn {DataDisk}; e2fsck -fn {SpareDisk}");
         Assert.True(_failures.Count == 0, string.Join('\n', _failures));
     }
 
-    public void Dispose()
-    {
-        foreach (var device in _loopDevices) ExternalCommand.Run("losetup", "--detach", device);
-        Directory.Delete(_directory, recursive: true);
-    }
-
-    private string CreateDisk(string name)
-    {
-        var image = Path.Combine(_directory, name);
-        ExternalCommand.Run("mkfs.ext4", "-q", image, "256M");
-        _loopDevices.Add(ExternalCommand.Run("losetup", "--find", "--show", image).Trim());
-        return _loopDevices[^1];
-    }
-
-    private async Task InstallAsync(DocumentationTestHosts hosts)
+    private async Task InstallAsync(ManualHosts hosts)
     {
         var resources = string.Concat(_cases.Select(static each =>
             $"  - {{ name: {each.Name}, type: ocf, only: [n1, n2], prefer: n1, check: 5s, check_timeout: 30s, {each.Keys} }}\n"));
-        var nodes = Nodes.Select(static (name, index) =>
-            $"  - {{ name: {name}, id: {index + 1}, links: [\"10.0.0.{index + 1}:5405\"] }}\n");
-        foreach (var node in Nodes)
-        {
-            hosts.WriteFile(
-                node, "/etc/membership/membership.yaml",
-                $"cluster: agents\nkey_file: key\nnodes:\n{string.Concat(nodes)}resources:\n{resources}");
-            // The files in /var/log are shown if the test fails.
-            await hosts.RunAsync(node, "install -d -m 700 /var/lib/membership/keeper; ln -s /var/log /var/lib/membership/keeper/log");
+        foreach (var node in Nodes[..2])
             foreach (var each in _cases.ToList()) await TryAsync(each, () => hosts.RunAsync(node, each.Install));
-        }
-
-        await hosts.RunAsync(
-            "n1", "cd /etc/membership; mbr key generate --out key; for node in n2 n3; do scp -p key $node:/etc/membership/; done");
-        await hosts.RunAsync("n1", $"mbr config check /etc/membership/membership.yaml; mount {_loopDevices[0]} /srv/data");
+        await hosts.RunAsync("n1", $"mount {DataDisk} /srv/data");
         await ForEachAsync(each => hosts.RunAsync("n1", each.CreateData));
         await hosts.RunAsync("n1", "umount /srv/data");
+        hosts.Lab.StartCluster($"resources:\n{resources}", hasFencing: false);
     }
 
-    private async Task AssertServedAsync(DocumentationTestHosts hosts, string node)
+    private async Task AssertServedAsync(ManualHosts hosts, string node)
     {
         var areRunning = _cases.Select(each => $"grep '^ *{each.Name} .* running  *{node} ' <<<\"$list\"");
         await hosts.RunAsync(
@@ -101,7 +72,7 @@ public sealed class DebianAgentTests(ITestOutputHelper output) : IDisposable
         await ForEachAsync(each => hosts.RunAsync(node, each.Request, isRepeated: true));
     }
 
-    private async Task AssertNotServedAsync(DocumentationTestHosts hosts, string node)
+    private async Task AssertNotServedAsync(ManualHosts hosts, string node)
     {
         await ForEachAsync(each => hosts.RunAsync(node, $"if {each.Request}; then exit 1; fi"));
         await hosts.RunAsync(node, $"if pgrep --list-name --exact '{ServerPrograms}'; then exit 1; fi");

@@ -15,7 +15,7 @@ internal sealed class LabAlertmanager
     public LabAlertmanager(DebianLab lab)
     {
         _lab = lab;
-        var package = PackagedHost.GetSetDirectory("alertmanager");
+        var package = DebianPackageSets.Locate("alertmanager");
         Xunit.Assert.True(Directory.Exists(package), "run tests/system/unpack-packages.sh alertmanager");
         lab.Run(DebianLab.Client, $$"""
             cd {{lab.SharedDirectory}}

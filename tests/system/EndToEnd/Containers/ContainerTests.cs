@@ -5,33 +5,21 @@ using Xunit.Abstractions;
 
 namespace Membership.EndToEnd.Containers;
 
-/// <summary>Runs docs/recipes/containers.md as written, with Debian's podman, runc and systemd-nspawn, and then injects faults.</summary>
+/// <summary>Runs docs/recipes/containers.md as written, with Debian's podman and systemd-nspawn, and then injects faults.</summary>
 [Trait("Depth", "system")]
 public sealed partial class ContainerTests(ITestOutputHelper output)
 {
     private const string Page = "recipes/containers.md";
     private const string Server = "pgrep -x httpd";
-    private const string Keeper = "pgrep -o -f '^[^ ]*/membership-keeper( |$)'";
-
-    /// <summary>Suits podman to a host without systemd, cgroup controllers or the right to raise limits.</summary>
-    private const string PodmanConfiguration = """
-        [containers]
-        pids_limit = 0
-        default_ulimits = ["nofile=1024:1024", "nproc=1024:1024"]
-        [engine]
-        cgroup_manager = "cgroupfs"
-        events_logger = "file"
-        runtime = "runc"
-
-        """;
+    private const string Keeper = "systemctl show --value --property MainPID membership-keeper";
 
     private static readonly string[] Nodes = ["n1", "n2", "n3"];
 
-    [PackagedHostFact("containers")]
+    [LabFact]
     public async Task Podman_container_works_as_documented_and_survives_faults()
     {
         using var hosts = await CreateHostsAsync();
-        foreach (var block in DocumentationTestHosts.ReadCodeBlocks(Page)) await hosts.RunBlockAsync(block);
+        foreach (var block in ManualHosts.ReadCodeBlocks(Page)) await hosts.RunBlockAsync(block);
         await hosts.RunAsync("n1", $"if {Server}; then exit 1; fi; test -z \"$(podman ps --all --quiet)\"");
         await hosts.RunAsync("n3", "podman rmi localhost/wiki");
 
@@ -42,23 +30,22 @@ public sealed partial class ContainerTests(ITestOutputHelper output)
         await AssertKilledServerIsRestartedAsync(hosts, "n2", "container wiki exited with code 137");
         await AssertLeaseExpiryEndsTheServiceAsync(hosts, "n2", successor: "n1");
 
-        hosts.Network.SetAllLinksPlugged(2, plugged: true);
+        hosts.Lab.PlugCable("n2");
         await MoveToAsync(hosts, "n2");
-        hosts.PowerOff("n2");
+        hosts.Lab.PowerOff("n2");
         await WaitForPageAsync(hosts, "n1");
-        await hosts.RunAsync("n2", "rm -r /var/lib/membership/keeper");   // A real reboot invalidates the keeper's records.
-        await hosts.PowerOnAsync("n2");
+        hosts.Lab.PowerOn("n2");
         await MoveToAsync(hosts, "n2");
-        await hosts.RunAsync("n2", "grep 'removing the leftover container wiki' /var/lib/log");
+        await hosts.RunAsync("n2", $"{ManualHosts.Log} | grep 'removing the leftover container wiki'");
         await hosts.RunAsync("n1", "mbr resource show wiki --json | grep image-missing", isRepeated: true);
     }
 
-    [PackagedHostFact("containers")]
+    [LabFact]
     public async Task Nspawn_container_works_as_documented_and_survives_faults()
     {
         using var hosts = await CreateHostsAsync();
         var resource = $"{ManualPage.ReadUnlabelled(Page, "yaml")[0]}    prefer: [n1, n2, n3]\n";
-        foreach (var block in DocumentationTestHosts.ReadCodeBlocks(Page))
+        foreach (var block in ManualHosts.ReadCodeBlocks(Page))
             await hosts.RunBlockAsync(block with
             {
                 Text = PodmanResource().Replace(block.Text, resource).Replace("podman ps | grep wiki", Server, StringComparison.Ordinal),
@@ -76,7 +63,7 @@ public sealed partial class ContainerTests(ITestOutputHelper output)
         await AssertLeaseExpiryEndsTheServiceAsync(hosts, "n2", successor: "n1");
     }
 
-    [PackagedHostFact("containers")]
+    [LabFact]
     public async Task Copies_of_a_clone_run_under_its_name_and_stop_on_the_signal_that_their_init_process_expects()
     {
         const string Clones = """
@@ -104,11 +91,11 @@ public sealed partial class ContainerTests(ITestOutputHelper output)
         using var hosts = await CreateHostsAsync();
         foreach (var node in Nodes)
         {
-            hosts.WriteFile(node, "/var/lib/machines/wiki/sbin/init", Init);
-            hosts.WriteFile(node, "/var/lib/machines/wiki/etc/os-release", "ID=test\n");
+            hosts.Lab.WriteFile(node, "/var/lib/machines/wiki/sbin/init", Init);
+            hosts.Lab.WriteFile(node, "/var/lib/machines/wiki/etc/os-release", "ID=test\n");
         }
 
-        foreach (var block in DocumentationTestHosts.ReadCodeBlocks(Page).TakeWhile(static block => !block.IsRepeated))
+        foreach (var block in ManualHosts.ReadCodeBlocks(Page).TakeWhile(static block => !block.IsRepeated))
             await hosts.RunBlockAsync(block.File is null ? block : block with { Text = Clones });
         foreach (var node in Nodes[..2])
             await hosts.RunAsync(node, $"grep -x '{node} lo' /srv/wiki/box; grep -x '{node} lo' /srv/wiki/worker@{node}", isRepeated: true);
@@ -122,7 +109,7 @@ public sealed partial class ContainerTests(ITestOutputHelper output)
                 node, $"grep halted /srv/wiki/box; grep halted /srv/wiki/worker@{node}; if pgrep -x sleep; then exit 1; fi");
     }
 
-    [PackagedHostFact("containers")]
+    [LabFact]
     public async Task Stop_leaves_the_DNS_server_that_podman_has_started_for_all_containers()
     {
         const string Resource = """
@@ -132,9 +119,8 @@ public sealed partial class ContainerTests(ITestOutputHelper output)
 
             """;
         using var hosts = await CreateHostsAsync();
-        hosts.WriteFile("n1", "/etc/containers/containers.conf", $"{PodmanConfiguration}[network]\nnetwork_backend = \"netavark\"\n");
         await hosts.RunAsync("n1", "podman network create back");
-        foreach (var block in DocumentationTestHosts.ReadCodeBlocks(Page).TakeWhile(static block => !block.IsRepeated))
+        foreach (var block in ManualHosts.ReadCodeBlocks(Page).TakeWhile(static block => !block.IsRepeated))
             await hosts.RunBlockAsync(block.File is null ? block : block with { Text = Resource });
         await hosts.RunAsync("n1", "mbr resource show first | grep running && pgrep -x aardvark-dns", isRepeated: true);
         await hosts.RunAsync("n1", "podman run --detach --name other --network back localhost/wiki /usr/bin/sleep 999");
@@ -144,45 +130,36 @@ public sealed partial class ContainerTests(ITestOutputHelper output)
         await hosts.RunAsync("n1", "podman exec other /usr/bin/nslookup -type=a other.dns.podman");
     }
 
-    private async Task<DocumentationTestHosts> CreateHostsAsync()
+    private async Task<ManualHosts> CreateHostsAsync()
     {
-        var hosts = new DocumentationTestHosts(Nodes, output.WriteLine, packageSets: ["containers"]);
-        foreach (var node in Nodes)
-        {
-            hosts.WriteFile(node, "/etc/containers/containers.conf", PodmanConfiguration);
-            // What the installation of the iptables package would do.
-            await hosts.RunAsync(node, "for name in iptables ip6tables; do ln -s /usr/sbin/xtables-nft-multi /usr/local/sbin/$name; done");
-            // Without systemd, the keeper runs in the daemon's state directory.
-            await hosts.RunAsync(node, "ln -s /var/lib/membership/keeper /run/membership-keeper");
-        }
-
+        var hosts = new ManualHosts(Nodes, output.WriteLine);
         await hosts.CreateClusterAsync(Nodes);
         return hosts;
     }
 
-    private static async Task AssertKeeperRestartKeepsTheServerAsync(DocumentationTestHosts hosts, string node)
+    private static async Task AssertKeeperRestartKeepsTheServerAsync(ManualHosts hosts, string node)
     {
         var (server, keeper) = (await hosts.RunAsync(node, $"{Server} -o"), (await hosts.RunAsync(node, Keeper)).Trim());
 
-        await hosts.RunAsync(node, $": >/var/lib/log; kill -9 {keeper}");
+        await hosts.RunAsync(node, $"kill -9 {keeper}");
 
-        await hosts.RunAsync(node, "grep 'resources held: .*wiki' /var/lib/log", isRepeated: true);
+        await hosts.RunAsync(node, $"{ManualHosts.Log} | grep 'resources held: .*wiki'", isRepeated: true);
         await hosts.RunAsync(node, "busybox wget -qO- http://10.0.0.100/missing || true");
         await hosts.RunAsync(node, "grep response:404 /run/membership-keeper/log/wiki.log", isRepeated: true);
         Assert.Equal(server, await hosts.RunAsync(node, $"{Server} -o"));
     }
 
-    private static async Task AssertKilledServerIsRestartedAsync(DocumentationTestHosts hosts, string node, string reason)
+    private static async Task AssertKilledServerIsRestartedAsync(ManualHosts hosts, string node, string reason)
     {
         await hosts.RunAsync(node, $"kill -9 $({Server} -o)");
 
-        await hosts.RunAsync(node, $"grep '{reason}' /var/lib/log", isRepeated: true);
+        await hosts.RunAsync(node, $"{ManualHosts.Log} | grep '{reason}'", isRepeated: true);
         await WaitForPageAsync(hosts, node);
     }
 
-    private static async Task AssertLeaseExpiryEndsTheServiceAsync(DocumentationTestHosts hosts, string node, string successor)
+    private static async Task AssertLeaseExpiryEndsTheServiceAsync(ManualHosts hosts, string node, string successor)
     {
-        hosts.Network.SetAllLinksPlugged(hosts.GetHostNumber(node), plugged: false);
+        hosts.Lab.PullCable(node);
 
         await WaitForPageAsync(hosts, successor);
 
@@ -192,13 +169,13 @@ public sealed partial class ContainerTests(ITestOutputHelper output)
     }
 
     /// <summary>Moves the container to a node that is rejoining the cluster.</summary>
-    private static async Task MoveToAsync(DocumentationTestHosts hosts, string node)
+    private static async Task MoveToAsync(ManualHosts hosts, string node)
     {
         await hosts.RunAsync("n3", $"mbr resource move wiki {node}", isRepeated: true);
         await WaitForPageAsync(hosts, node);
     }
 
-    private static Task<string> WaitForPageAsync(DocumentationTestHosts hosts, string node) =>
+    private static Task<string> WaitForPageAsync(ManualHosts hosts, string node) =>
         hosts.RunAsync("n3", $"timeout 2 busybox wget -qO- http://10.0.0.100/ | grep 'wiki on {node}'", isRepeated: true);
 
     [GeneratedRegex("  - name: wiki\n(    .*\n)+")]

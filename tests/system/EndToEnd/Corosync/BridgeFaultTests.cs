@@ -17,7 +17,7 @@ public sealed class BridgeFaultTests(ITestOutputHelper output) : IAsyncLifetime,
 
     public void Dispose() => _cluster.Dispose();
 
-    [PackagedHostFact("pacemaker", "corosync")]
+    [LabFact]
     public async Task Clients_that_are_killed_in_a_call_leave_nothing_behind()
     {
         await _cluster.RunAsync("n1", """
@@ -31,7 +31,7 @@ public sealed class BridgeFaultTests(ITestOutputHelper output) : IAsyncLifetime,
         await _cluster.WaitAsync("n1", "! find /dev/shm -type f | grep /qb-");
     }
 
-    [PackagedHostFact("pacemaker", "corosync")]
+    [LabFact]
     public async Task Client_that_never_reads_is_disconnected_and_costs_bounded_memory()
     {
         await _cluster.SpawnAsync("n1", "stalled", "client never-read shop");
@@ -46,7 +46,7 @@ public sealed class BridgeFaultTests(ITestOutputHelper output) : IAsyncLifetime,
         await _cluster.WaitForLineAsync("n1", "stalled", "CS_ERR_LIBRARY");
     }
 
-    [PackagedHostFact("pacemaker", "corosync")]
+    [LabFact]
     public async Task Burst_arrives_in_order_through_a_second_mapping_that_ends_with_the_client()
     {
         const string CountMappings = $"$(grep -c -- -event-cpg-header /proc/$(cat /run/{Server}.pid)/maps)";
@@ -59,18 +59,18 @@ public sealed class BridgeFaultTests(ITestOutputHelper output) : IAsyncLifetime,
         await _cluster.WaitAsync("n1", $"test {CountMappings} = 0");
     }
 
-    [PackagedHostFact("pacemaker", "corosync")]
+    [LabFact]
     public async Task Lost_daemon_breaks_the_connections_and_ends_the_bridge()
     {
         await JoinAsync();
 
-        await _cluster.SignalAsync("n1", "membershipd", "KILL");
+        await _cluster.RunAsync("n1", "pkill -KILL --exact membershipd");
 
         Assert.Equal("69", await _cluster.WaitForExitAsync("n1", Server));
         await _cluster.WaitForLineAsync("n1", "member", "CS_ERR_LIBRARY");
     }
 
-    [PackagedHostFact("pacemaker", "corosync")]
+    [LabFact]
     public async Task Next_bridge_removes_the_shared_memory_of_a_killed_one()
     {
         await JoinAsync();
@@ -86,20 +86,20 @@ public sealed class BridgeFaultTests(ITestOutputHelper output) : IAsyncLifetime,
         await _cluster.WaitAsync("n1", "! ls /dev/shm | grep ^qb-");
     }
 
-    [PackagedHostFact("pacemaker", "corosync")]
+    [LabFact]
     public async Task Daemon_that_starts_without_its_bridge_waits_until_the_mark_is_deleted()
     {
         Assert.Equal("0", await _cluster.StopServerAsync("n1"));
         await _cluster.RunAsync("n1", $"if {IsDaemonRunning}; then exit 1; fi; systemctl start membershipd");
 
-        await _cluster.WaitAsync("n1", "grep 'joins the cluster only with membership-corosync' /var/lib/log");
+        await _cluster.WaitAsync("n1", $"{ManualHosts.Log} | grep 'joins the cluster only with membership-corosync'");
         Assert.Contains("systemctl start corosync", await _cluster.RunAsync("n1", "! mbr status 2>&1"), StringComparison.Ordinal);
 
         await _cluster.RunAsync("n1", "rm /var/lib/membership/corosync-bridge");
         await _cluster.WaitAsync("n1", "mbr quorum status");
     }
 
-    [PackagedHostFact("pacemaker", "corosync")]
+    [LabFact]
     public async Task Independent_bridge_leaves_the_daemon_running()
     {
         await _cluster.StopServerAsync("n1");
@@ -112,7 +112,7 @@ public sealed class BridgeFaultTests(ITestOutputHelper output) : IAsyncLifetime,
         await _cluster.RunAsync("n1", "mbr quorum status; test ! -e /var/lib/membership/corosync-bridge");
     }
 
-    [PackagedHostFact("pacemaker", "corosync")]
+    [LabFact]
     public async Task Bridge_and_corosync_refuse_to_start_beside_each_other()
     {
         await AssertRefusedAsync("membership-corosync", 75, "corosync");
@@ -126,9 +126,8 @@ public sealed class BridgeFaultTests(ITestOutputHelper output) : IAsyncLifetime,
         await _cluster.RunAsync("n1", "client cpg");
     }
 
-    /// <remarks>In a new user namespace the process is nobody, but can still read a build in root's home directory.</remarks>
-    [PackagedHostFact("pacemaker", "corosync")]
-    public Task Bridge_needs_root() => AssertRefusedAsync("unshare --user membership-corosync", 77, "root");
+    [LabFact]
+    public Task Bridge_needs_root() => AssertRefusedAsync("runuser -u nobody -- /usr/local/sbin/membership-corosync", 77, "root");
 
     private async Task AssertRefusedAsync(string command, int code, string reason) =>
         Assert.Matches($@"\A.*{reason}.*\nexit {code}\n\z", await _cluster.RunAsync("n1", $"{command} 2>&1 || echo \"exit $?\""));

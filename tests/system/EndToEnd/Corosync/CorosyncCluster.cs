@@ -4,7 +4,7 @@ namespace Membership.EndToEnd.Corosync;
 
 /// <summary>
 /// Hosts n1, n2 and so on that serve corosync's interfaces, either with Debian's corosync or with Membership and the bridge. Each has
-/// corosync's tools, Pacemaker, the stand-in fence agent and the program in the folder <c>client</c>.
+/// the program in the folder <c>client</c>. The server runs outside systemd, so that a test can stop, kill and replace it.
 /// </summary>
 internal sealed class CorosyncCluster : IDisposable
 {
@@ -12,43 +12,39 @@ internal sealed class CorosyncCluster : IDisposable
     public const string Server = "server";
 
     /// <summary>A command that succeeds while the host's daemon runs.</summary>
-    public const string IsDaemonRunning =
-        "grep -qs '^State:\\s*[^Z[:space:]]' /proc/$(cat /run/membershipd.pid 2>/dev/null || echo 0)/status";
+    public const string IsDaemonRunning = "pgrep --exact --runstates R,S,D,T membershipd";
 
     private readonly bool _isRealCorosync;
+    private readonly Action<string> _output;
 
     public CorosyncCluster(int nodes, Action<string> output, bool isRealCorosync = false)
     {
-        _isRealCorosync = isRealCorosync;
+        (_isRealCorosync, _output) = (isRealCorosync, output);
         Names = [.. Enumerable.Range(1, nodes).Select(static id => $"n{id}")];
-        var programs = Directory.CreateDirectory(Path.Combine(SharedDirectory, "usr/sbin")).FullName;
-        File.Copy(Path.Combine(ExecutablesUnderTest.RepositoryRoot, "tests/support/StandIns/fence_standin"), $"{programs}/fence_standin");
-        File.CreateSymbolicLink($"{programs}/membership-corosync", ExecutablesUnderTest.CorosyncBridgePath);
-        Hosts = new DocumentationTestHosts(Names, output, packageSets: [SharedDirectory, "pacemaker", "corosync"]);
+        Hosts = new ManualHosts(Names, output);
     }
 
     public IReadOnlyList<string> Names { get; }
 
-    public DocumentationTestHosts Hosts { get; }
+    public ManualHosts Hosts { get; }
 
     /// <summary>Lists the nodes in corosync.conf from the highest id to the lowest.</summary>
     public bool IsListReversed { get; init; }
 
-    /// <summary>A directory that the test and all hosts can write to.</summary>
-    public string SharedDirectory { get; } = Directory.CreateTempSubdirectory("membership-corosync.").FullName;
-
     /// <summary>Compiles the client and configures all hosts.</summary>
     public async Task InstallAsync()
     {
-        foreach (var host in Names) Hosts.WriteFile(host, "/etc/corosync/corosync.conf", FormatConfiguration());
+        foreach (var host in Names) Hosts.Lab.WriteFile(host, "/etc/corosync/corosync.conf", FormatConfiguration());
+        var bridge = Hosts.Lab.Share(Path.GetDirectoryName(ExecutablesUnderTest.CorosyncBridgePath)!, "bridge");
+        var sources = Hosts.Lab.Share(Path.Join(ExecutablesUnderTest.RepositoryRoot, "tests/system/EndToEnd/Corosync/client"), "sources");
         await RunAsync("n1", $"""
-            cd {SharedDirectory}
-            gcc -Wall -Werror -o client '{ExecutablesUnderTest.RepositoryRoot}'/tests/system/EndToEnd/Corosync/client/*.c \
-                -lcpg -lquorum -lvotequorum -lcmap -lcfg -lcorosync_common
+            cd /lab
+            gcc -Wall -Werror -o client {sources}/*.c -lcpg -lquorum -lvotequorum -lcmap -lcfg -lcorosync_common
             mkdir membership
             mbr config import /etc/corosync/corosync.conf --out membership
             """);
-        foreach (var host in Names) await RunAsync(host, $"cd {SharedDirectory}; cp client /usr/local/sbin; cp -a membership /etc");
+        foreach (var host in Names)
+            await RunAsync(host, $"ln -s /lab/client {bridge}/membership-corosync /usr/local/sbin; cp -a /lab/membership /etc");
     }
 
     /// <summary>Installs and starts all nodes.</summary>
@@ -63,7 +59,8 @@ internal sealed class CorosyncCluster : IDisposable
     {
         foreach (var host in hosts)
         {
-            Hosts.Network.SetAllLinksPlugged(Hosts.GetHostNumber(host), plugged: true);
+            Hosts.Lab.PlugCable(host);
+            Hosts.Lab.PowerOn(host);
             await StartServerAsync(host);
         }
 
@@ -73,7 +70,7 @@ internal sealed class CorosyncCluster : IDisposable
     /// <summary>Does what <c>systemctl start corosync</c> does.</summary>
     public async Task StartServerAsync(string host)
     {
-        if (!_isRealCorosync) await RunAsync(host, $"{IsDaemonRunning} || systemctl start membershipd");
+        if (!_isRealCorosync) await RunAsync(host, "systemctl start membershipd");
         await SpawnAsync(host, Server, _isRealCorosync ? "corosync -f" : "membership-corosync");
     }
 
@@ -106,20 +103,13 @@ internal sealed class CorosyncCluster : IDisposable
     public Task WaitForLineAsync(string host, string job, string text) =>
         WaitAsync(host, $"tail -n 1 /var/log/{job}.out | grep -F '{text}'");
 
-    public IReadOnlyList<string> ReadOutput(string host, string job) => Hosts.ReadLines(host, $"/var/log/{job}.out");
+    public IReadOnlyList<string> ReadOutput(string host, string job) => Hosts.Lab.ReadLines(host, $"/var/log/{job}.out");
 
     public void Dispose()
     {
         var logged = Names.SelectMany(host => ReadOutput(host, Server)).ToList();
-        try
-        {
-            Hosts.Dispose();
-        }
-        finally
-        {
-            Directory.Delete(SharedDirectory, recursive: true);
-        }
-
+        foreach (var line in logged) _output(line);
+        Hosts.Dispose();
         UnexpectedErrorCollector.ThrowIfAnyIn(logged);
     }
 

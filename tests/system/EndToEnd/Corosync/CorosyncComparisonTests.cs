@@ -20,7 +20,7 @@ public sealed partial class CorosyncComparisonTests(ITestOutputHelper output)
 
     private static readonly string[] Watchers = ["cpg", "quorum", "votequorum"];
 
-    [PackagedHostFact("pacemaker", "corosync")]
+    [LabFact]
     public async Task Test_client_uses_every_function_that_real_clients_import()
     {
         using var cluster = new CorosyncCluster(1, output.WriteLine);
@@ -36,7 +36,7 @@ public sealed partial class CorosyncComparisonTests(ITestOutputHelper output)
             (await cluster.RunAsync("n1", $@"nm -Du {files} | grep -oE '\b(cpg|quorum|votequorum|cmap|corosync_cfg)_\w+'")).Split('\n');
     }
 
-    [PackagedHostFact("pacemaker", "corosync")]
+    [LabFact]
     public Task Calls_and_tools_give_the_same_results() => CompareAsync(3, static async cluster =>
     [
         await cluster.RunAsync("n1", "for mode in cpg odd-names quorum votequorum cmap; do client $mode; done"),
@@ -46,15 +46,15 @@ public sealed partial class CorosyncComparisonTests(ITestOutputHelper output)
         await cluster.WaitAsync("n2", $"corosync-quorumtool -s | grep 'Total votes: *4'; {PrintQuorum}"),
     ]);
 
-    [PackagedHostFact("pacemaker", "corosync")]
+    [LabFact]
     public Task Pair_reports_the_same_settings_and_keeps_quorum_alone() => CompareAsync(2, static async cluster =>
     {
         var together = await cluster.RunAsync("n1", $"{PrintKeys}\n{PrintQuorum}");
-        cluster.Hosts.PowerOff("n2");
+        cluster.Hosts.Lab.PowerOff("n2");
         return [together, await cluster.WaitAsync("n1", $"corosync-quorumtool -s | grep 'Total votes: *1'; {PrintQuorum}")];
     });
 
-    [PackagedHostFact("pacemaker", "corosync")]
+    [LabFact]
     public Task Node_whose_server_is_stopped_or_frozen_is_no_member_and_has_no_vote() => CompareAsync(3, static async cluster =>
     {
         await cluster.StopServerAsync("n3");
@@ -63,20 +63,20 @@ public sealed partial class CorosyncComparisonTests(ITestOutputHelper output)
         return [stopped, await cluster.WaitAsync("n1", $"({PrintQuorum}) | grep 'Total votes: *1'; {PrintQuorum}")];
     });
 
-    [PackagedHostFact("pacemaker", "corosync")]
+    [LabFact]
     public Task Node_of_a_pair_that_starts_alone_waits_until_it_is_unblocked() => CompareAsync(2, static async cluster =>
     {
         const string PrintWait = "corosync-cmapctl -g runtime.votequorum.wait_for_all_status";
         var together = await cluster.RunAsync("n2", PrintWait);
         await cluster.StopServerAsync("n2");
-        cluster.Hosts.Network.SetAllLinksPlugged(cluster.Hosts.GetHostNumber("n2"), plugged: false);
+        cluster.Hosts.Lab.PullCable("n2");
         await cluster.StartServerAsync("n2");
         var alone = await cluster.WaitAsync("n2", $"({PrintQuorum}) | grep 'Quorate: *No'; {PrintWait}");
         await cluster.RunAsync("n2", "corosync-cmapctl -s quorum.cancel_wait_for_all u8 1");
         return [together, alone, await cluster.WaitAsync("n2", $"corosync-quorumtool -s | grep 'Quorate: *Yes'; {PrintWait}")];
     });
 
-    [PackagedHostFact("pacemaker", "corosync")]
+    [LabFact]
     public Task Callbacks_are_the_same_when_processes_and_nodes_come_and_go() => CompareAsync(3, static async cluster =>
     {
         foreach (var watcher in Watchers) await cluster.SpawnAsync("n1", watcher, $"client watch-{watcher} shop");
@@ -87,7 +87,7 @@ public sealed partial class CorosyncComparisonTests(ITestOutputHelper output)
 
         await cluster.SignalAsync("n2", "cpg", "KILL");
         await cluster.WaitForLineAsync("n1", "cpg", "left=[2/");
-        cluster.Hosts.PowerOff("n3");
+        cluster.Hosts.Lab.PowerOff("n3");
         await WaitForViewAsync(cluster, quorate: 1, "1 2");
         results.Add(await cluster.RunAsync("n1", $"{PrintQuorum}; client votequorum"));
 
@@ -97,7 +97,7 @@ public sealed partial class CorosyncComparisonTests(ITestOutputHelper output)
         await cluster.WaitForLineAsync("n3", "cpg", "CS_ERR_LIBRARY");
         await WaitForViewAsync(cluster, quorate: 1, "1 2");
 
-        cluster.Hosts.PowerOff("n2");
+        cluster.Hosts.Lab.PowerOff("n2");
         await WaitForViewAsync(cluster, quorate: 0, "1");
         results.Add(await cluster.RunAsync("n1", $"{PrintQuorum}; client change-votes expected"));
         await WaitForViewAsync(cluster, quorate: 1, "1");
@@ -108,7 +108,7 @@ public sealed partial class CorosyncComparisonTests(ITestOutputHelper output)
         return [.. Watchers.SelectMany(watcher => cluster.ReadOutput("n1", watcher)), .. results];
     });
 
-    [PackagedHostFact("pacemaker", "corosync")]
+    [LabFact]
     public Task Shutdown_needs_the_consent_of_every_tracking_client() => CompareAsync(1, static async cluster =>
     {
         foreach (var answer in (string[])["yes", "no"])
@@ -125,11 +125,11 @@ public sealed partial class CorosyncComparisonTests(ITestOutputHelper output)
         return [refused, accepted, await cluster.RunAsync("n1", "grep asked /var/log/{yes,no}.out")];
     });
 
-    [PackagedHostFact("pacemaker", "corosync")]
+    [LabFact]
     public Task Other_users_are_refused_until_they_are_admitted() => CompareAsync(1, static async cluster =>
     {
         var stopped = await cluster.StopServerAsync("n1");
-        cluster.Hosts.WriteFile("n1", "/etc/corosync/uidgid.d/test", "uidgid {\n    uid: daemon\n}\n");
+        cluster.Hosts.Lab.WriteFile("n1", "/etc/corosync/uidgid.d/test", "uidgid {\n    uid: daemon\n}\n");
         await cluster.StartServerAsync("n1");
         await cluster.WaitAsync("n1", "corosync-quorumtool -s");
 

@@ -1,3 +1,4 @@
+using Membership.Namespaces;
 using Xunit;
 using Xunit.Abstractions;
 
@@ -11,23 +12,20 @@ public sealed class PacemakerOnBridgeTests(ITestOutputHelper output) : IDisposab
 
     private readonly CorosyncCluster _cluster = new(3, output.WriteLine);
 
-    private string Device => _cluster.SharedDirectory;
-
-    private IEnumerable<string> Owners => _cluster.Names.Where(host => _cluster.Hosts.HasAddress(host, "10.0.0.100"));
+    private IEnumerable<string> Owners => _cluster.Names.Where(host => _cluster.Hosts.Lab.HasAddress(host, "10.0.0.100"));
 
     public void Dispose() => _cluster.Dispose();
 
-    [PackagedHostFact("pacemaker", "corosync")]
+    [LabFact]
     public async Task Address_survives_a_pulled_cable_a_killed_daemon_a_killed_bridge_an_orderly_stop_and_a_restart_of_all_nodes()
     {
         await InstallAsync();
         var owner = await BootAsync(_cluster.Names);
 
-        _cluster.Hosts.Network.SetAllLinksPlugged(_cluster.Hosts.GetHostNumber(owner), plugged: false);
-        await _cluster.WaitAsync(owner, "crm_mon -1 | grep 'WITHOUT quorum'");
+        _cluster.Hosts.Lab.PullCable(owner);
         owner = await FenceAndRebootAsync(owner);
 
-        await _cluster.SignalAsync(owner, "membershipd", "KILL");
+        await _cluster.RunAsync(owner, "pkill -KILL --exact membershipd");
         owner = await FenceAndRebootAsync(owner);
 
         await _cluster.SignalAsync(owner, CorosyncCluster.Server, "KILL");
@@ -36,50 +34,34 @@ public sealed class PacemakerOnBridgeTests(ITestOutputHelper output) : IDisposab
         await StopInOrderAsync(owner);
         await BootAsync(owner);
 
-        foreach (var host in _cluster.Names) _cluster.Hosts.PowerOff(host);
+        foreach (var host in _cluster.Names) _cluster.Hosts.Lab.PowerOff(host);
         await BootAsync(_cluster.Names);
 
-        Assert.Equal(3, File.ReadLines($"{Device}/log").Count(static line => line.StartsWith("off ", StringComparison.Ordinal)));
+        Assert.Equal(3, _cluster.Hosts.Lab.ReadFencings().Count);
     }
 
     private async Task InstallAsync()
     {
         await _cluster.InstallAsync();
-        // The device asks the test to cut the power, and reports success only after the test has done so.
-        foreach (var host in _cluster.Names)
-            await _cluster.RunAsync(host, $$"""
-                echo hacluster:x:797:797::/var/lib/pacemaker:/bin/false >>/etc/passwd
-                echo haclient:x:797: >>/etc/group
-                mkdir -p /var/lib/pacemaker/{cib,pengine,cores} /var/log/pacemaker /var/log/crmsh
-                chown -R hacluster:haclient /var/lib/pacemaker /var/log/pacemaker
-                cd {{Device}}
-                printf '#!/bin/sh\ntouch $0.asked\nwhile test -e $0.asked; do sleep 0.1; done\n' >on-off.{{host}}
-                chmod +x on-off.{{host}}
-                """);
-        await _cluster.RunAsync("n1", $"""
-            export HOME=/var/cache CIB_file={Device}/cib.xml
+        await _cluster.RunAsync("n1", """
+            export HOME=/var/cache CIB_file=/lab/cib.xml
             cibadmin --empty >$CIB_file
             crm --force configure load update - <<END
-            primitive fencing stonith:fence_standin params ip=device state_dir={Device} pcmk_host_list="n1 n2 n3"
+            primitive fencing stonith:fence_lab params ip=strip state_dir=/lab/power-strip pcmk_host_list="n1 n2 n3"
             primitive web-ip IPaddr2 params ip=10.0.0.100 cidr_netmask=24 nic=eth0 op monitor interval=10s
             rsc_defaults resource-stickiness=100
             property stonith-action=off dc-deadtime=10s
             END
             """);
         foreach (var host in _cluster.Names)
-            await _cluster.RunAsync(host, $"install -o hacluster -g haclient -m 600 {Device}/cib.xml /var/lib/pacemaker/cib");
+            await _cluster.RunAsync(host, "install -o hacluster -g haclient -m 600 /lab/cib.xml /var/lib/pacemaker/cib");
     }
 
     /// <summary>Starts hosts, waits until the whole cluster is idle, and returns the owner of the address.</summary>
     private async Task<string> BootAsync(params IReadOnlyList<string> hosts)
     {
         await _cluster.StartNodesAsync(hosts);
-        foreach (var host in hosts)
-        {
-            await _cluster.RunAsync(host, $"echo on >{Device}/power.{host}; install -d -o hacluster /run/crm /run/resource-agents");
-            await _cluster.SpawnAsync(host, Pacemaker, "pacemakerd");
-        }
-
+        foreach (var host in hosts) await _cluster.SpawnAsync(host, Pacemaker, "pacemakerd");
         foreach (var host in _cluster.Names)
             await _cluster.WaitAsync(host, "crm_mon -1 | grep -F 'Online: [ n1 n2 n3 ]'; crm_resource --wait");
         return Assert.Single(Owners);
@@ -87,11 +69,14 @@ public sealed class PacemakerOnBridgeTests(ITestOutputHelper output) : IDisposab
 
     private async Task<string> FenceAndRebootAsync(string victim)
     {
-        var request = $"{Device}/on-off.{victim}.asked";
-        await _cluster.WaitAsync(victim, $"test -e {request}");
-        Assert.Empty(Owners.Except([victim]));
-        _cluster.Hosts.PowerOff(victim);
-        File.Delete(request);
+        await Eventually.HoldsAsync($"the fencing of {victim}", TimeSpan.FromMinutes(2), () =>
+        {
+            // The victim is asked last, because it may lose power at any time.
+            var hasMoved = Owners.Any(host => host != victim);
+            var isRunning = _cluster.Hosts.Lab.IsRunning(victim);
+            Assert.False(hasMoved && isRunning, $"the address has moved before {victim} was fenced");
+            return !isRunning;
+        });
 
         var owner = await WaitForTakeoverAsync(victim);
         Assert.Equal(owner, await BootAsync(victim));
@@ -109,7 +94,7 @@ public sealed class PacemakerOnBridgeTests(ITestOutputHelper output) : IDisposab
         await _cluster.WaitForExitAsync(host, CorosyncCluster.Server);
 
         await WaitForTakeoverAsync(host);
-        _cluster.Hosts.PowerOff(host);
+        _cluster.Hosts.Lab.PowerOff(host);
     }
 
     private async Task<string> WaitForTakeoverAsync(string previous)

@@ -23,7 +23,7 @@ public sealed class ConnectionPoolTests(ITestOutputHelper output)
         insert into records select $1, extract(epoch from clock_timestamp()) * 1e6 from pg_sleep(0.1) returning n \\gset
         \\shell echo $1 :n >>/lab/acknowledged
         END
-        while sleep 0.05; do /usr/lib/postgresql/15/bin/pgbench -n -T 3600 -f "/run/script$1" -h 127.0.0.1 -p 6432 postgres; done
+        while sleep 0.05; do /usr/lib/postgresql/17/bin/pgbench -n -T 3600 -f "/run/script$1" -h 127.0.0.1 -p 6432 postgres; done
         """;
 
     [LabFact]
@@ -66,7 +66,7 @@ public sealed class ConnectionPoolTests(ITestOutputHelper output)
         foreach (var node in lab.Names)
             lab.Run(node, $"""
                 (umask 077; echo change-me >/etc/membership/db.secret)
-                echo 'host postgres postgres samenet trust' >>/etc/postgresql/15/main/pg_hba.conf
+                echo 'host postgres postgres samenet trust' >>/etc/postgresql/17/main/pg_hba.conf
                 [ {node} = n1 ] || rm -r {DataDirectory}
                 """);
         lab.StartCluster($$"""
@@ -76,7 +76,7 @@ public sealed class ConnectionPoolTests(ITestOutputHelper output)
                 type: postgresql
                 copies: [n1, n2]
                 data: {{DataDirectory}}
-                config: /etc/postgresql/15/main/postgresql.conf
+                config: /etc/postgresql/17/main/postgresql.conf
                 replication: { secret_file: db.secret }
             """, hasFencing: false);
         await lab.WaitUntilAsync("n1", "mbr resource promote db n1");

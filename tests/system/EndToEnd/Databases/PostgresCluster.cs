@@ -5,24 +5,21 @@ using Xunit;
 namespace Membership.EndToEnd.Databases;
 
 /// <summary>The cluster of docs/recipes/postgresql.md, with one client for each node that keeps writing numbered records.</summary>
-/// <param name="otherVersion">A set of <c>tests/system/unpack-postgresql.sh</c>, whose version replaces Debian's.</param>
-internal sealed partial class PostgresCluster(Action<string> output, string? otherVersion = null) : IDisposable
+/// <param name="labOptions">Options of <c>lab.sh up</c>.</param>
+internal sealed partial class PostgresCluster(Action<string> output, params string[] labOptions) : IDisposable
 {
-    public const string DataDirectory = "/var/lib/postgresql/15/main";
+    public const string DataDirectory = "/var/lib/postgresql/17/main";
     public const string Witness = "witness";
     public const string Psql = "runuser -u postgres -- psql -XAtq";
 
     /// <summary>An edit for <see cref="ApplyAsync"/>.</summary>
     public const string RequireTwoCopies = "/copies:/a \\    min_in_sync: 2";
 
-    /// <summary>Simulates a boot. Without a new boot id, the keeper would adopt the resources of the previous boot.</summary>
-    public const string BootScript =
-        $"{CreateSocketDirectory}; cd /proc/sys/kernel/random; cat uuid >/run/boot-id; mount --bind /run/boot-id boot_id";
-
-    private const string CreateSocketDirectory = "install -d -o postgres /run/postgresql";
+    /// <summary>The file with one line for each acknowledged record.</summary>
+    public const string AcknowledgedFile = "/lab/acknowledged";
 
     /// <summary>Avoids Debian's wrapper, which costs more processor time than a query.</summary>
-    private const string PlainPsql = "/usr/lib/postgresql/15/bin/psql";
+    private const string PlainPsql = "/usr/lib/postgresql/17/bin/psql";
 
     /// <summary>Stays with one node, so that a former primary is still asked to commit. Prints each acknowledged number.</summary>
     private const string Client = """
@@ -30,58 +27,37 @@ internal sealed partial class PostgresCluster(Action<string> output, string? oth
         options='connect_timeout=2 keepalives_idle=1 keepalives_interval=1 tcp_user_timeout=3000 target_session_attrs=read-write'
         while sleep 0.3; do
             seq "$(date +%s%6N)$2" 10 99999999999999999 | sed 's/.*/insert into records select & from pg_sleep(0.02);\n\\echo &/' |
-                PGPASSWORD=change-me /usr/lib/postgresql/15/bin/psql -Xq -v ON_ERROR_STOP=1 "host=$1 user=app $options"
+                PGPASSWORD=change-me /usr/lib/postgresql/17/bin/psql -Xq -v ON_ERROR_STOP=1 "host=$1 user=app $options"
         done
         """;
 
     public static IReadOnlyList<string> Nodes { get; } = ["n1", "n2"];
 
-    public DocumentationTestHosts Hosts { get; } =
-        new([.. Nodes, Witness], output, packageSets: otherVersion is null ? ["databases"] : ["databases", otherVersion]);
+    public ManualHosts Hosts { get; } = new([.. Nodes, Witness], output, labOptions);
 
-    /// <summary>The major version that stands for the manual's 15.</summary>
-    public string Version { get; set; } =
-        otherVersion is null ? "15" : File.ReadAllText(Path.Join(PackagedHost.GetSetDirectory(otherVersion), "packages")).Trim();
-
-    /// <summary>A directory that all hosts share.</summary>
-    public string SharedDirectory { get; } = Directory.CreateTempSubdirectory("membership-shared.").FullName;
-
-    /// <summary>The file with one line for each acknowledged record.</summary>
-    public string AcknowledgedFile => Path.Join(SharedDirectory, "acknowledged");
+    /// <summary>The major version that stands for the manual's 17.</summary>
+    public string Version { get; set; } = "17";
 
     /// <summary>A command that each node runs whenever it has been powered on.</summary>
     public string BootCommand { get; set; } = "true";
 
-    /// <summary>Does what the installation scripts of the packages do.</summary>
-    private string AptGet => $"""
-        #!/bin/sh -e
-        if [ "$3" = pgbackrest ]; then
-            install -d -o postgres /var/log/pgbackrest /etc/pgbackrest/conf.d {SharedDirectory}/backup
-            printf '[global]\nlock-path=/run/postgresql\nlog-level-file=off\n' >/etc/pgbackrest/conf.d/host.conf
-            ln -s {SharedDirectory}/backup /srv/backup
-            chmod 755 {SharedDirectory}
-        fi
-        [ "$3" = postgresql ] || exit 0
-        {FormatInstallScript(Version)}
-        """;
-
-    /// <summary>Returns the commands that create the account and a running database cluster, as Debian's packages do.</summary>
-    public static string FormatInstallScript(string version) => $"""
-        id postgres || useradd --system --user-group --home-dir /var/lib/postgresql postgres
-        rm -rf /etc/postgresql
-        install -d -o postgres /var/lib/postgresql /etc/postgresql /var/log/postgresql
-        {CreateSocketDirectory}
-        pg_createcluster {version} main --locale C.UTF-8 -s /var/run/postgresql --start -o ssl=off -o shared_buffers=16MB -- --no-sync
+    /// <summary>Undoes the lab's precautions, so that the server runs as after the installation of its package.</summary>
+    private string InstallScript => $"""
+        pg_dropcluster 17 main
+        pg_createcluster {Version} main --locale C.UTF-8 -s /var/run/postgresql --start -o ssl=off -o shared_buffers=16MB -- --no-sync
+        systemctl enable postgresql
+        install -d -o postgres /lab/backup
+        ln -s /lab/backup /srv/backup
         """;
 
     public static string GetPeer(string node) => node == "n1" ? "n2" : "n1";
 
     /// <summary>Edits the configuration with a script for <c>sed</c>, and applies it.</summary>
-    public static Task<string> ApplyAsync(DocumentationTestHosts hosts, string edit) =>
+    public static Task<string> ApplyAsync(ManualHosts hosts, string edit) =>
         hosts.RunAsync("n1", $"sed -i '{edit}' /etc/membership/membership.yaml; mbr config apply --yes");
 
     /// <summary>Sets the cluster up, whose primary is then n2, runs the steps, and checks that no acknowledged record is lost.</summary>
-    public async Task TestAsync(Func<PostgresCluster, DocumentationTestHosts, Task> steps)
+    public async Task TestAsync(Func<PostgresCluster, ManualHosts, Task> steps)
     {
         try
         {
@@ -98,13 +74,13 @@ internal sealed partial class PostgresCluster(Action<string> output, string? oth
     /// <summary>Types the page up to its switchover, and starts the clients.</summary>
     public async Task SetUpAsync()
     {
-        foreach (var host in Nodes) Hosts.WriteFile(host, "/usr/local/sbin/apt-get", AptGet);
+        foreach (var host in Nodes) await Hosts.RunAsync(host, InstallScript);
         await TypeAsync("recipes/postgresql.md", "Install PostgreSQL");
         await TypeAsync(
             "recipes/postgresql.md", "Create the cluster", "Add the resources", "Promote the first primary", "Connect", "Switch over");
         await QueryAsync("n2", "create table records (n bigint primary key)");
-        await File.WriteAllTextAsync(AcknowledgedFile, "");
-        Hosts.WriteFile(Witness, "/usr/local/sbin/client", Client);
+        await Hosts.RunAsync(Witness, $": >{AcknowledgedFile}");
+        Hosts.Lab.WriteFile(Witness, "/usr/local/sbin/client", Client);
         await StartClientsAsync();
     }
 
@@ -116,7 +92,7 @@ internal sealed partial class PostgresCluster(Action<string> output, string? oth
     {
         foreach (var section in sections)
         {
-            var blocks = DocumentationTestHosts.ReadCodeBlocks(page).Where(block => block.Section == section).ToList();
+            var blocks = ManualHosts.ReadCodeBlocks(page).Where(block => block.Section == section).ToList();
             Assert.NotEmpty(blocks);
             foreach (var block in blocks)
                 await Hosts.RunBlockAsync(block with { Text = adapt(ManualVersion().Replace(block.Text, Version)) });
@@ -185,14 +161,6 @@ internal sealed partial class PostgresCluster(Action<string> output, string? oth
         Assert.Equal(node, await WaitForSyncAsync());
     }
 
-    /// <summary>Ends a node's keeper, which leaves its resources running, and waits until the daemon has started another.</summary>
-    public async Task RestartKeeperAsync(string node)
-    {
-        const string FindKeeper = "pgrep -f 'membership-[k]eeper(.dll)? --dir'";
-        await Hosts.RunAsync(node, $"pid=$({FindKeeper}); kill $pid; while kill -0 $pid 2>/dev/null; do sleep 0.05; done");
-        await Hosts.RunAsync(node, FindKeeper, isRepeated: true);
-    }
-
     /// <summary>Returns the file with a copy's identity, which a rewind and a full copy change.</summary>
     public Task<string> ReadMarkerAsync(string node) => Hosts.RunAsync(node, $"cat {DataDirectory}/membership.json");
 
@@ -217,43 +185,33 @@ internal sealed partial class PostgresCluster(Action<string> output, string? oth
         return acknowledged.Count;
     }
 
-    public string[] ReadAcknowledged() => File.ReadAllLines(AcknowledgedFile);
+    public string[] ReadAcknowledged() => Hosts.Lab.ReadLines(Witness, AcknowledgedFile);
 
     /// <summary>Returns the records that a copy has, as soon as it answers.</summary>
     public async Task<IReadOnlyList<string>> ReadStoredAsync(string node)
     {
         await Hosts.RunAsync(Witness, $"{FormatQuery(node, "select n from records")} >/var/lib/stored", isRepeated: true);
-        return Hosts.ReadLines(Witness, "/var/lib/stored");
+        return Hosts.Lab.ReadLines(Witness, "/var/lib/stored");
     }
 
     public Task<string> QueryAsync(string node, string query) => Hosts.RunAsync(Witness, FormatQuery(node, query));
 
     public async Task PowerOnAsync(string node)
     {
-        await Hosts.RunAsync(node, BootScript);
-        await Hosts.PowerOnAsync(node);
+        Hosts.Lab.PowerOn(node);
         await Hosts.RunAsync(node, BootCommand);
     }
 
     /// <summary>Shows each running node's view of the cluster, to explain a failure.</summary>
     public async Task ShowStatusAsync()
     {
-        foreach (var node in Nodes) await Hosts.RunAsync(node, "mbr status || true; mbr resource show db || true");
+        foreach (var node in Nodes.Where(Hosts.Lab.IsRunning))
+            await Hosts.RunAsync(node, "mbr status || true; mbr resource show db || true; tail -n 60 /var/log/postgresql/*.log || true");
     }
 
-    public void Dispose()
-    {
-        try
-        {
-            Hosts.Dispose();
-        }
-        finally
-        {
-            Directory.Delete(SharedDirectory, recursive: true);
-        }
-    }
+    public void Dispose() => Hosts.Dispose();
 
-    [GeneratedRegex(@"\b15\b")]
+    [GeneratedRegex(@"\b17\b")]
     private static partial Regex ManualVersion();
 
     private static string FormatQuery(string node, string query) =>

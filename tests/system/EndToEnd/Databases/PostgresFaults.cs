@@ -26,7 +26,7 @@ internal sealed class PostgresFaults(PostgresCluster cluster)
         ("freeze", FreezeAsync),
         ("move", node => Hosts.RunAsync(node, $"mbr resource move db {node}; mbr resource move db")),
         ("killed postmaster", node => Hosts.RunAsync(node, $"kill -KILL $(head -n 1 {DataDirectory}/postmaster.pid)")),
-        ("killed keeper", node => Hosts.RunAsync(node, "pkill -KILL -f 'membership-[k]eeper(.dll)? '")),
+        ("killed keeper", node => Hosts.RunAsync(node, "systemctl kill --kill-whom=main --signal=KILL membership-keeper")),
         ("return of an outdated copy", ReturnOutdatedAsync),
         ("killed backend", node => Hosts.RunAsync(
             node, $"kill -KILL $({Psql} \"select pid from pg_stat_activity where backend_type = 'checkpointer'\")")),
@@ -50,20 +50,20 @@ internal sealed class PostgresFaults(PostgresCluster cluster)
         ("changed bytes in the WAL", node => DamageWalAsync(node, "printf XXXXXXXX | dd of=$segment bs=1 seek=64 conv=notrunc")),
     ];
 
-    private DocumentationTestHosts Hosts => cluster.Hosts;
+    private ManualHosts Hosts => cluster.Hosts;
 
     private async Task PowerCycleAsync(string node, string whileOff)
     {
-        Hosts.PowerOff(node);
+        Hosts.Lab.PowerOff(node);
         await cluster.WaitForWritesAsync(GetPeer(node));
-        await Hosts.RunAsync(node, whileOff);
+        Hosts.Lab.Rescue(node, whileOff);
         await cluster.PowerOnAsync(node);
     }
 
     private async Task CutAllPowerAsync(string first, string whileOff)
     {
-        foreach (var node in Nodes) Hosts.PowerOff(node);
-        await Hosts.RunAsync(first, whileOff);
+        foreach (var node in Nodes) Hosts.Lab.PowerOff(node);
+        Hosts.Lab.Rescue(first, whileOff);
         await cluster.PowerOnAsync(first);
         await cluster.PowerOnAsync(GetPeer(first));
     }
@@ -92,17 +92,17 @@ internal sealed class PostgresFaults(PostgresCluster cluster)
 
     private async Task FreezeAsync(string node)
     {
-        Hosts.SetFrozen(node, isFrozen: true);
+        Hosts.Lab.SetPaused(node, isPaused: true);
         await cluster.WaitForWritesAsync(GetPeer(node));
-        Hosts.SetFrozen(node, isFrozen: false);
+        Hosts.Lab.SetPaused(node, isPaused: false);
     }
 
     /// <summary>The node misses writes, and comes back while the only copy that has them is off.</summary>
     private async Task ReturnOutdatedAsync(string node)
     {
-        Hosts.PowerOff(node);
+        Hosts.Lab.PowerOff(node);
         await cluster.WaitForWritesAsync(GetPeer(node));
-        Hosts.PowerOff(GetPeer(node));
+        Hosts.Lab.PowerOff(GetPeer(node));
         await cluster.PowerOnAsync(node);
         await Hosts.RunAsync(node, "(mbr resource list || true) | grep '^ *db .* blocked'", isRepeated: true);
         await cluster.PowerOnAsync(GetPeer(node));

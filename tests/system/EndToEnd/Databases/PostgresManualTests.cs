@@ -1,3 +1,4 @@
+using Membership.Namespaces;
 using Xunit;
 using Xunit.Abstractions;
 using static Membership.EndToEnd.Databases.PostgresCluster;
@@ -11,14 +12,14 @@ public sealed class PostgresManualTests(ITestOutputHelper output)
     private const string Maintenance = "recipes/postgresql-maintenance.md";
     private const string TakeOut = "Take the database out of the cluster", RunAlone = "Run it without the cluster", PutBack = "Put it back";
 
-    [PackagedHostFact("databases")]
+    [LabFact]
     public Task Parameters_reach_all_copies_and_no_change_stops_them_all() => RunAsync(null, async (cluster, hosts) =>
     {
         await cluster.TypeAsync("recipes/postgresql.md", "Change PostgreSQL's settings");
         Assert.Equal("n1", await cluster.WaitForSyncAsync());
         await ExpectSettingAsync(hosts, "max_connections", "80");
         await hosts.RunAsync("n1", "mbr status", isRepeated: true);
-        await hosts.RunAsync("n1", "grep 'received promote request' /var/log/postgresql/postgresql-15-main.log");
+        await hosts.RunAsync("n1", "grep 'received promote request' /var/log/postgresql/postgresql-17-main.log");
 
         await hosts.RunAsync("n1", $"{Psql} -c 'alter system set log_connections = on' -c 'select pg_reload_conf()'");
         await ApplyAsync(hosts, "$a \\      work_mem: 9MB\\n      wrok_mem: 1MB");
@@ -40,7 +41,7 @@ public sealed class PostgresManualTests(ITestOutputHelper output)
         await hosts.RunAsync("n2", $"{Psql} -c 'select usename from pg_stat_replication' | grep copier; mbr status", isRepeated: true);
     });
 
-    [PackagedHostFact("databases")]
+    [LabFact]
     public Task Archive_has_no_gap_spares_a_full_copy_and_allows_a_recovery_to_a_point_in_time() => RunAsync(null, async (cluster, hosts) =>
     {
         const string Switch = $"{Psql} -c \"select pg_logical_emit_message(true, 'a', '')\" -c 'select pg_switch_wal()'";
@@ -51,10 +52,10 @@ public sealed class PostgresManualTests(ITestOutputHelper output)
         await hosts.RunAsync("n2", $"rm /srv/backup; {Switch}; {Switch}");
         var unarchived = (await hosts.RunAsync("n2", $"cd {DataDirectory}/pg_wal/archive_status; basename -s .ready *.ready")).Split();
         await cluster.WaitForWritesAsync();
-        hosts.PowerOff("n2");
+        hosts.Lab.PowerOff("n2");
         foreach (var segment in unarchived.SkipLast(1))
             await hosts.RunAsync("n1", $"find /srv/backup/ -name '{segment}-*' | grep .", isRepeated: true);
-        await hosts.RunAsync("n2", $"ln -s {(await hosts.RunAsync("n1", "readlink /srv/backup")).Trim()} /srv/backup");
+        hosts.Lab.Rescue("n2", "ln -s /lab/backup /srv/backup");
         await cluster.PowerOnAsync("n2");
         await cluster.WaitForSyncAsync();
 
@@ -85,14 +86,12 @@ public sealed class PostgresManualTests(ITestOutputHelper output)
         Assert.Equal("first\n", await cluster.QueryAsync("n2", "select * from orders"));
     });
 
-    [PackagedHostFact("databases")]
+    [LabFact]
     public Task Switchover_does_not_wait_for_a_hung_archive() => RunAsync(null, async (cluster, hosts) =>
     {
         const string Switch = $"{Psql} -c \"select pg_logical_emit_message(true, 'a', '')\" -c 'select pg_switch_wal()'";
-        var archive = $"{cluster.SharedDirectory}/archive";
-        var command = $"until test -e /run/archive-answers; do sleep 1; done; cp %p {archive}/%f";
-        await hosts.RunAsync("n1", $"chmod 755 {cluster.SharedDirectory}; mkdir -m 777 {archive}");
-        await ApplyAsync(hosts, $"$a \\      archive_mode: on\\n      archive_command: {command}");
+        const string Command = "until test -e /run/archive-answers; do sleep 1; done; cp %p /lab/backup/%f";
+        await ApplyAsync(hosts, $"$a \\      archive_mode: on\\n      archive_command: {Command}");
         await hosts.RunAsync("n1", "mbr resource restart db");
         Assert.Equal("n1", await cluster.WaitForSyncAsync());
         await ApplyAsync(hosts, RequireTwoCopies);
@@ -104,14 +103,14 @@ public sealed class PostgresManualTests(ITestOutputHelper output)
 
         // Each of these commits needs the former primary.
         await cluster.WaitForWritesAsync("n2");
-        Assert.Empty(Directory.GetFiles(archive));
+        Assert.Empty(await hosts.RunAsync("n2", "ls /lab/backup"));
         var current = await hosts.RunAsync("n2", $"{Psql} -c 'select pg_walfile_name(pg_switch_wal())'");
         foreach (var node in Nodes) await hosts.RunAsync(node, "touch /run/archive-answers");
-        await hosts.RunAsync("n1", $"cd {archive}; ls {unarchived.Trim()} {current.Trim()}", isRepeated: true);
+        await hosts.RunAsync("n1", $"cd /lab/backup; ls {unarchived.Trim()} {current.Trim()}", isRepeated: true);
         Assert.Equal("n2", await cluster.WaitForSyncAsync());
     });
 
-    [PackagedHostFact("databases")]
+    [LabFact]
     public Task Full_copy_keeps_a_mount_point_and_a_linked_WAL_directory_under_a_rate_limit() => RunAsync(null, async (cluster, hosts) =>
     {
         await hosts.RunAsync("n1", "mbr resource stop db@n1");
@@ -130,10 +129,10 @@ public sealed class PostgresManualTests(ITestOutputHelper output)
         await hosts.RunAsync("n1", $"mountpoint {DataDirectory}; test $(readlink {DataDirectory}/pg_wal) = /srv/wal/main");
     });
 
-    [PackagedHostFact("databases")]
+    [LabFact]
     public Task Status_warns_of_what_would_prevent_a_start_or_lose_commits() => RunAsync(null, async (_, hosts) =>
     {
-        const string Rules = "/etc/postgresql/15/main/pg_hba.conf", Reload = $"kill -HUP $(head -n 1 {DataDirectory}/postmaster.pid)";
+        const string Rules = "/etc/postgresql/17/main/pg_hba.conf", Reload = $"kill -HUP $(head -n 1 {DataDirectory}/postmaster.pid)";
         const string Subscribe = "create subscription s connection 'host=/nowhere' publication p with (connect = false)";
         (string Fault, string Warning, string Repair)[] cases =
         [
@@ -164,10 +163,10 @@ public sealed class PostgresManualTests(ITestOutputHelper output)
         }
     });
 
-    [PackagedHostFact("databases")]
+    [LabFact]
     public Task Status_names_the_way_around_a_secondary_that_cannot_be_compared() => RunAsync(null, async (cluster, hosts) =>
     {
-        const string Rules = "/etc/postgresql/15/main/pg_hba.conf", Postmaster = $"$(head -n 1 {DataDirectory}/postmaster.pid)";
+        const string Rules = "/etc/postgresql/17/main/pg_hba.conf", Postmaster = $"$(head -n 1 {DataDirectory}/postmaster.pid)";
         await hosts.RunAsync("n1", $"sed -i '/^local/s/peer/md5/' {Rules}; kill -HUP {Postmaster}");
         await hosts.RunAsync(
             "n1", $"pkill -P {Postmaster} -f '[[]local]' || true; (mbr status || true) | grep 'checked.*password'", isRepeated: true);
@@ -181,13 +180,13 @@ public sealed class PostgresManualTests(ITestOutputHelper output)
         await cluster.WaitForSyncAsync();
     });
 
-    [PackagedHostFact("databases")]
+    [LabFact]
     public Task Timeouts_variables_TLS_and_roles_of_the_administrator_stay_in_effect() => RunAsync(null, async (cluster, hosts) =>
     {
         const string ShowPassword = $"{Psql} -c \"select rolpassword from pg_authid where rolname = 'backup'\"";
         foreach (var node in Nodes)
             await hosts.RunAsync(node, """
-                cd /etc/postgresql/15/main
+                cd /etc/postgresql/17/main
                 runuser -u postgres -- openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=db -keyout db.key -out db.pem
                 printf '%s\n' 'ssl = on' "ssl_cert_file = '$PWD/db.pem'" "ssl_key_file = '$PWD/db.key'" >>postgresql.conf
                 printf '%s\n' 'wal_sender_timeout = 7min' 'wal_receiver_timeout = 8min' >>postgresql.conf
@@ -212,21 +211,21 @@ public sealed class PostgresManualTests(ITestOutputHelper output)
         await cluster.WaitForSyncAsync();
     });
 
-    [PackagedHostFact("databases", "postgresql-14")]
+    [PostgresVersionFact("postgresql-14")]
     public Task Oldest_version_survives_a_power_loss_and_is_upgraded() => RunAsync("postgresql-14", async (cluster, hosts) =>
     {
         await CyclePowerOfPrimaryAsync(cluster);
 
         await cluster.TypeAsync(Maintenance, TakeOut, RunAlone);
-        await cluster.TypeAsync(Maintenance, static text => text.Replace("16", "15", StringComparison.Ordinal), "Major upgrade");
-        cluster.Version = "15";
+        await cluster.TypeAsync(Maintenance, static text => text.Replace("18", "17", StringComparison.Ordinal), "Major upgrade");
+        cluster.Version = "17";
         await cluster.TypeAsync(Maintenance, PutBack);
 
         await cluster.WaitForSyncAsync();
-        await hosts.RunAsync("n2", $"{Psql} -p 5432 -h /run/postgresql -c 'show server_version' | grep '^15'");
+        await hosts.RunAsync("n2", $"{Psql} -p 5432 -h /run/postgresql -c 'show server_version' | grep '^17'");
     });
 
-    [PackagedHostFact("databases", "postgresql-newest")]
+    [PostgresVersionFact("postgresql-newest")]
     public Task Newest_version_survives_a_power_loss_with_its_logical_slots() => RunAsync("postgresql-newest", async (cluster, hosts) =>
     {
         const string Consume = $"{Psql} app -c \"select count(*) from pg_logical_slot_get_changes('feed', null, null)\"";
@@ -256,20 +255,29 @@ public sealed class PostgresManualTests(ITestOutputHelper output)
     private static async Task CyclePowerOfPrimaryAsync(PostgresCluster cluster)
     {
         var primary = await cluster.WaitForSyncAsync();
-        cluster.Hosts.PowerOff(primary);
+        cluster.Hosts.Lab.PowerOff(primary);
         await cluster.WaitForWritesAsync(GetPeer(primary));
         await cluster.PowerOnAsync(primary);
         Assert.Equal(GetPeer(primary), await cluster.WaitForSyncAsync());
     }
 
-    private static async Task ExpectSettingAsync(DocumentationTestHosts hosts, string name, string value)
+    private static async Task ExpectSettingAsync(ManualHosts hosts, string name, string value)
     {
         foreach (var node in Nodes) await hosts.RunAsync(node, $"{Psql} -c 'show {name}' | grep -x {value}", isRepeated: true);
     }
 
-    private async Task RunAsync(string? otherVersion, Func<PostgresCluster, DocumentationTestHosts, Task> steps)
+    private async Task RunAsync(string? otherVersion, Func<PostgresCluster, ManualHosts, Task> steps)
     {
-        using var cluster = new PostgresCluster(output.WriteLine, otherVersion);
+        var set = otherVersion is null ? null : DebianPackageSets.Locate(otherVersion);
+        using var cluster = new PostgresCluster(output.WriteLine, set is null ? [] : ["--layer", set]);
+        if (set is not null) cluster.Version = (await File.ReadAllTextAsync(Path.Join(set, "packages"))).Trim();
         await cluster.TestAsync(steps);
+    }
+
+    private sealed class PostgresVersionFactAttribute : FactAttribute
+    {
+        /// <param name="set">A set of <c>tests/system/unpack-postgresql.sh</c>.</param>
+        public PostgresVersionFactAttribute(string set) => Skip = DebianLab.DescribeMissing()
+            ?? (Directory.Exists(DebianPackageSets.Locate(set)) ? null : $"{set} is missing. Run tests/system/unpack-postgresql.sh");
     }
 }

@@ -11,10 +11,10 @@ public sealed class PostgresRecoveryTests(ITestOutputHelper output)
 {
     private const string Maintenance = "recipes/postgresql-maintenance.md";
 
-    [PackagedHostFact("databases")]
+    [LabFact]
     public Task Full_server_and_full_disks_cost_neither_a_server_nor_a_full_copy() => RunAsync(async (cluster, hosts) =>
     {
-        const string CountRefusals = $"grep -c '{PostgresShortages.Refusal}' /var/log/postgresql/postgresql-15-main.log";
+        const string CountRefusals = $"grep -c '{PostgresShortages.Refusal}' /var/log/postgresql/postgresql-17-main.log";
         var shortages = new PostgresShortages(cluster);
         var directory = await ReadDirectoryIdAsync(hosts, "n2");
 
@@ -23,7 +23,7 @@ public sealed class PostgresRecoveryTests(ITestOutputHelper output)
             kill -STOP $({Psql} -c 'select pid from pg_stat_replication')
             {Psql} -c 'set synchronous_commit = local' -c 'create table unconfirmed ()'
             """);
-        hosts.PowerOff("n2");
+        hosts.Lab.PowerOff("n2");
         await shortages.UseUpConnectionsAsync("n1");
         var refusals = (await hosts.RunAsync("n1", CountRefusals)).Trim();
         await cluster.PowerOnAsync("n2");
@@ -45,7 +45,7 @@ public sealed class PostgresRecoveryTests(ITestOutputHelper output)
         Assert.Equal(marker, await cluster.ReadMarkerAsync(secondary));
     });
 
-    [PackagedHostFact("databases")]
+    [LabFact]
     public Task Intact_copy_is_kept_when_the_promoted_one_has_lost_the_end_of_its_WAL() => RunAsync(static async (cluster, _) =>
     {
         await PostgresWalLoss.RunAsync(cluster, hitsPrimary: true);
@@ -53,7 +53,7 @@ public sealed class PostgresRecoveryTests(ITestOutputHelper output)
         await PostgresWalLoss.RunAsync(cluster, hitsPrimary: false);
     });
 
-    [PackagedHostFact("databases")]
+    [LabFact]
     public Task Copy_that_is_not_ahead_follows_a_new_branch_without_a_full_copy() => RunAsync(static async (cluster, hosts) =>
     {
         const string Backup = "/var/lib/db.tar";
@@ -68,12 +68,13 @@ public sealed class PostgresRecoveryTests(ITestOutputHelper output)
         await cluster.AssertNothingLostAsync();
 
         await hosts.RunAsync("n1", $"mbr cluster backup {Backup}; scp -p {Backup} n2:{Backup}");
-        hosts.PowerOff("n2");
-        hosts.PowerOff("n1");
+        hosts.Lab.PowerOff("n2");
+        hosts.Lab.PowerOff("n1");
         foreach (var node in Nodes)
         {
-            await hosts.RunAsync(node, $"rm -r /var/lib/membership; mbr cluster restore {Backup} --yes --no-start");
+            hosts.Lab.Rescue(node, "rm -r /var/lib/membership; systemctl disable membershipd");
             await cluster.PowerOnAsync(node);
+            await hosts.RunAsync(node, $"mbr cluster restore {Backup} --yes");
         }
 
         await cluster.WaitForStatusAsync("n1", "mbr resource promote db n[12]");
@@ -82,10 +83,10 @@ public sealed class PostgresRecoveryTests(ITestOutputHelper output)
         Assert.Equal(directory, await ReadDirectoryIdAsync(hosts, "n2"));
     });
 
-    [PackagedHostFact("databases")]
+    [LabFact]
     public Task Copies_are_rebuilt_in_sync_report_a_replaced_program_and_need_no_PLpgSQL() => RunAsync(static async (cluster, hosts) =>
     {
-        const string Programs = "/usr/lib/postgresql/15/bin";
+        const string Programs = "/usr/lib/postgresql/17/bin";
 
         // Without CAP_SYS_RESOURCE, nobody may lower the score, and all processes keep the one that they have inherited.
         await hosts.RunAsync("n2", $"""
@@ -101,10 +102,6 @@ public sealed class PostgresRecoveryTests(ITestOutputHelper output)
         Assert.NotEqual(directory, await ReadDirectoryIdAsync(hosts, "n1"));
         await cluster.AssertNothingLostAsync();
 
-        // The host's /usr is read-only.
-        await hosts.RunAsync("n1", $"mbr resource stop db@n1; cp -a {Programs} /run/programs; mount --bind /run/programs {Programs}");
-        await hosts.RunAsync("n1", "mbr resource start db@n1");
-        Assert.Equal("n2", await cluster.WaitForSyncAsync());
         await hosts.RunAsync("n1", $"cd {Programs}; cp -p postgres postgres.new; mv postgres.new postgres");
         await cluster.WaitForListAsync("n2", "db@n1 .*pending restart");
         await hosts.RunAsync("n2", "(mbr status --json || true) | grep -o resource-restart-pending", isRepeated: true);
@@ -114,7 +111,7 @@ public sealed class PostgresRecoveryTests(ITestOutputHelper output)
 
         // The secondary can reconnect only after the new keeper has set the password again.
         await hosts.RunAsync("n2", $"{Psql} -c 'drop extension plpgsql'");
-        await cluster.RestartKeeperAsync("n2");
+        await hosts.RunAsync("n2", "systemctl restart membership-keeper");
         await hosts.RunAsync("n2", $"""
             {Psql} -c "alter role replicator password 'other'" -c 'select pg_terminate_backend(pid, 10000) from pg_stat_replication'
             """);
@@ -122,7 +119,7 @@ public sealed class PostgresRecoveryTests(ITestOutputHelper output)
         Assert.Equal("n2", await cluster.WaitForSyncAsync());
     });
 
-    [PackagedHostFact("databases")]
+    [LabFact]
     public Task Secondary_that_was_promoted_by_hand_is_rewound_and_can_take_over() => RunAsync(static async (cluster, hosts) =>
     {
         var (directory, marker) = (await ReadDirectoryIdAsync(hosts, "n1"), await cluster.ReadMarkerAsync("n1"));
@@ -138,7 +135,7 @@ public sealed class PostgresRecoveryTests(ITestOutputHelper output)
         Assert.Equal(directory, await ReadDirectoryIdAsync(hosts, "n1"));
     });
 
-    [PackagedHostFact("databases")]
+    [LabFact]
     public Task Slow_archive_that_refuses_repeated_files_is_complete_after_a_switchover() => RunAsync(static async (cluster, hosts) =>
     {
         const string Archive = "/run/postgresql/archive";
@@ -161,10 +158,10 @@ public sealed class PostgresRecoveryTests(ITestOutputHelper output)
     });
 
     /// <summary>Returns a value that a rewind keeps, and a full copy changes.</summary>
-    private static Task<string> ReadDirectoryIdAsync(DocumentationTestHosts hosts, string node) =>
+    private static Task<string> ReadDirectoryIdAsync(ManualHosts hosts, string node) =>
         hosts.RunAsync(node, $"stat -c '%i %W' {DataDirectory}/base");
 
-    private async Task RunAsync(Func<PostgresCluster, DocumentationTestHosts, Task> steps)
+    private async Task RunAsync(Func<PostgresCluster, ManualHosts, Task> steps)
     {
         using var cluster = new PostgresCluster(output.WriteLine);
         await cluster.TestAsync(steps);

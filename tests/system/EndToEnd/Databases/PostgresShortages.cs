@@ -23,7 +23,7 @@ internal sealed class PostgresShortages(PostgresCluster cluster)
         umount --lazy {DataDirectory} /run/small /run/large
         """;
 
-    private DocumentationTestHosts Hosts => cluster.Hosts;
+    private ManualHosts Hosts => cluster.Hosts;
 
     /// <summary>The secondary reboots while the primary has no free connection, and must stream again with the data that it has.</summary>
     public async Task RebootBesideFullServerAsync()
@@ -33,7 +33,7 @@ internal sealed class PostgresShortages(PostgresCluster cluster)
         var marker = await cluster.ReadMarkerAsync(secondary);
         await UseUpConnectionsAsync(primary);
 
-        Hosts.PowerOff(secondary);
+        Hosts.Lab.PowerOff(secondary);
         await cluster.PowerOnAsync(secondary);
 
         await Hosts.RunAsync(secondary, $"{Psql} -c 'select status from pg_stat_wal_receiver' | grep -x streaming", isRepeated: true);

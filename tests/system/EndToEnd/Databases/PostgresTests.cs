@@ -1,7 +1,6 @@
 using Membership.Tests;
 using Xunit;
 using Xunit.Abstractions;
-using Xunit.Sdk;
 using static Membership.EndToEnd.Databases.PostgresCluster;
 
 namespace Membership.EndToEnd.Databases;
@@ -11,7 +10,7 @@ namespace Membership.EndToEnd.Databases;
 [Trait("Depth", "system")]
 public sealed class PostgresTests(ITestOutputHelper output)
 {
-    [PackagedHostFact("databases")]
+    [LabFact]
     public async Task No_acknowledged_record_is_lost_under_random_faults()
     {
         using var cluster = new PostgresCluster(output.WriteLine);
@@ -33,7 +32,7 @@ public sealed class PostgresTests(ITestOutputHelper output)
                 await cluster.WaitForWritesAsync();
                 await cluster.WaitForSyncAsync();
             }
-            catch (XunitException)
+            catch (TimeoutException)
             {
                 await cluster.ShowStatusAsync();
                 throw;
@@ -45,7 +44,7 @@ public sealed class PostgresTests(ITestOutputHelper output)
         }
     }
 
-    [PackagedHostFact("databases")]
+    [LabFact]
     public async Task Copy_with_damaged_WAL_does_not_become_the_primary()
     {
         using var cluster = new PostgresCluster(output.WriteLine);
@@ -69,7 +68,7 @@ public sealed class PostgresTests(ITestOutputHelper output)
         }
     }
 
-    [PackagedHostFact("databases")]
+    [LabFact]
     public async Task Transaction_that_keeps_the_standbys_closed_after_a_power_cut_does_not_prevent_a_promotion()
     {
         const string Subtransactions = "create table s (); for i in 1..100 loop begin insert into s default values; "
@@ -79,7 +78,7 @@ public sealed class PostgresTests(ITestOutputHelper output)
 
         // The keeper reads a closed standby's progress from its process title, so it must override this.
         foreach (var node in Nodes)
-            await cluster.Hosts.RunAsync(node, "echo 'update_process_title = off' >>/etc/postgresql/15/main/postgresql.conf");
+            await cluster.Hosts.RunAsync(node, "echo 'update_process_title = off' >>/etc/postgresql/17/main/postgresql.conf");
         foreach (var (work, flush) in new[] { (Subtransactions, "checkpoint"), ("lock pg_authid", "select pg_switch_wal()") })
         {
             var primary = await cluster.WaitForSyncAsync();
@@ -95,7 +94,7 @@ public sealed class PostgresTests(ITestOutputHelper output)
                 await cluster.Hosts.RunAsync(GetPeer(primary), $"{Psql} -c checkpoint");
             }
 
-            foreach (var node in Nodes) cluster.Hosts.PowerOff(node);
+            foreach (var node in Nodes) cluster.Hosts.Lab.PowerOff(node);
             foreach (var node in Nodes) await cluster.PowerOnAsync(node);
 
             await cluster.WaitForWritesAsync();
@@ -104,24 +103,24 @@ public sealed class PostgresTests(ITestOutputHelper output)
         }
     }
 
-    [PackagedHostFact("databases")]
+    [LabFact]
     public async Task Outdated_copy_is_promoted_only_with_lose_writes_and_the_diverged_copy_is_kept_until_it_is_rebuilt()
     {
         using var cluster = new PostgresCluster(output.WriteLine);
         var hosts = cluster.Hosts;
         await cluster.SetUpAsync();
         Assert.Equal("n2", await cluster.WaitForSyncAsync());
-        hosts.PowerOff("n1");
+        hosts.Lab.PowerOff("n1");
         await hosts.RunAsync("n2", "(mbr resource list || true) | grep 'db@n1 .* outdated'", isRepeated: true);
         await cluster.WaitForWritesAsync("n2");
         await cluster.QueryAsync("n2", "insert into orders values ('only on n2')");
-        hosts.PowerOff("n2");
+        hosts.Lab.PowerOff("n2");
         await cluster.PowerOnAsync("n1");
         await hosts.RunAsync("n1", "(mbr resource list || true) | grep '^ *db .* blocked'", isRepeated: true);
         await hosts.RunAsync("n1", "(mbr resource list || true) | grep 'db@n1 .* running .* secondary'", isRepeated: true);
         await hosts.RunAsync("n1", "if mbr resource promote db n1; then exit 1; fi");
 
-        var page = DocumentationTestHosts.ReadCodeBlocks("reference/replicated-data.md");
+        var page = ManualHosts.ReadCodeBlocks("reference/replicated-data.md");
         foreach (var block in page.Where(static block => block.Section == "Give up writes")) await hosts.RunBlockAsync(block);
         await cluster.WaitForWritesAsync("n1");
         await cluster.PowerOnAsync("n2");
@@ -135,7 +134,7 @@ public sealed class PostgresTests(ITestOutputHelper output)
         await hosts.RunAsync("n2", $"test -f {DataDirectory}.replaced-*/PG_VERSION");
     }
 
-    [PackagedHostFact("databases")]
+    [LabFact]
     public async Task Status_whatif_metrics_and_the_web_page_show_the_state_of_each_copy()
     {
         const string Fetch = "exec 3<>/dev/tcp/127.0.0.1/7800; printf 'GET /%s HTTP/1.0\\r\\nHost: 127.0.0.1:7800\\r\\n\\r\\n' ";

@@ -1,4 +1,3 @@
-using Membership.Namespaces;
 using Xunit;
 using Xunit.Abstractions;
 using static Membership.EndToEnd.Databases.PostgresCluster;
@@ -9,33 +8,28 @@ namespace Membership.EndToEnd.Databases;
 [Trait("Depth", "system")]
 public sealed class PostgresUpgradeTests(ITestOutputHelper output)
 {
-    [PostgresUpgradeFact]
+    [EarlierReleaseFact("e68b6136")]
     public async Task Database_of_0_2_is_not_restarted_by_the_rolling_upgrade_and_then_survives_a_failover()
     {
-        using var cluster = new PostgresCluster(output.WriteLine);
-        var earlier = PostgresUpgradeFactAttribute.Build;
-        foreach (var host in Nodes.Append(Witness))
-            await cluster.Hosts.RunAsync(host, $"ln -sf {earlier}/mbr/mbr {earlier}/membershipd/membershipd /usr/local/sbin");
+        using var cluster = new PostgresCluster(output.WriteLine, "--release", "e68b6136");
         await cluster.TestAsync(UpgradeAsync);
     }
 
-    private static async Task UpgradeAsync(PostgresCluster cluster, DocumentationTestHosts hosts)
+    private static async Task UpgradeAsync(PostgresCluster cluster, ManualHosts hosts)
     {
-        var install = $"ln -sf {ExecutablesUnderTest.CliPath} /usr/local/sbin/mbr; "
-            + $"ln -sf {ExecutablesUnderTest.DaemonPath} /usr/local/sbin/membershipd";
         await WaitForQuorumStatusAsync(hosts, "\"rules\": *6");
         await cluster.WaitForWritesAsync("n2");
         var servers = (await cluster.ReadPostmasterAsync("n1"), await cluster.ReadPostmasterAsync("n2"));
 
-        await hosts.RunAsync(Witness, "pid=$(pgrep -f '[-]-witness'); kill $pid; while kill -0 $pid 2>/dev/null; do sleep 0.05; done");
-        await hosts.RunAsync(Witness, $"{install}; systemctl start membership-witness");
+        hosts.Lab.InstallCurrentBuild();
+        await hosts.RunAsync(Witness, "systemctl restart membership-witness");
         await WaitForQuorumStatusAsync(hosts, "no other partition competes");
         foreach (var node in Nodes)
         {
             // The order of the package's postinst script. In between, the new daemon works with the old keeper.
-            await hosts.RunAsync(node, $"{install}; systemctl restart membershipd");
+            await hosts.RunAsync(node, "systemctl restart membershipd");
             await WaitUntilSettledAsync(cluster, node);
-            await cluster.RestartKeeperAsync(node);
+            await hosts.RunAsync(node, "systemctl restart membership-keeper");
             await WaitUntilSettledAsync(cluster, node);
         }
 
@@ -44,13 +38,13 @@ public sealed class PostgresUpgradeTests(ITestOutputHelper output)
         await cluster.AssertNothingLostAsync();
         Assert.Equal(servers, (await cluster.ReadPostmasterAsync("n1"), await cluster.ReadPostmasterAsync("n2")));
 
-        hosts.PowerOff("n2");
+        hosts.Lab.PowerOff("n2");
         await cluster.WaitForWritesAsync("n1");
         await cluster.PowerOnAsync("n2");
         Assert.Equal("n1", await cluster.WaitForSyncAsync());
     }
 
-    private static Task<string> WaitForQuorumStatusAsync(DocumentationTestHosts hosts, string pattern) =>
+    private static Task<string> WaitForQuorumStatusAsync(ManualHosts hosts, string pattern) =>
         hosts.RunAsync("n1", $"mbr quorum status --json | grep '{pattern}'", isRepeated: true);
 
     private static async Task WaitUntilSettledAsync(PostgresCluster cluster, string node)

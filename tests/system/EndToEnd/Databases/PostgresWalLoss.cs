@@ -28,12 +28,12 @@ internal static class PostgresWalLoss
             .Trim().Split('|');
         await cluster.WaitForWritesAsync(primary, LostRecords);
 
-        hosts.PowerOff(intact);
-        hosts.PowerOff(damaged);
-        await hosts.RunAsync(
+        hosts.Lab.PowerOff(intact);
+        hosts.Lab.PowerOff(damaged);
+        hosts.Lab.Rescue(
             damaged, $"cd {DataDirectory}/pg_wal; test -f {cut[0]}; truncate -s {cut[1]} {cut[0]}; truncate -s 16M {cut[0]}");
         var acknowledged = cluster.ReadAcknowledged();
-        await File.WriteAllLinesAsync(cluster.AcknowledgedFile, beforeCut);
+        await File.WriteAllLinesAsync(hosts.Lab.GetPath(Witness, AcknowledgedFile), beforeCut);
         await cluster.PowerOnAsync(damaged);
         await hosts.RunAsync(damaged, "pg_isready", isRepeated: true);
         await cluster.WaitForWritesAsync(damaged);

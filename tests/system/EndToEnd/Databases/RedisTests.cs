@@ -7,25 +7,14 @@ namespace Membership.EndToEnd.Databases;
 [Trait("Depth", "system")]
 public sealed class RedisTests(ITestOutputHelper output)
 {
-    /// <summary>Does what the package's installation scripts do. The files in /var/log are shown if the test fails.</summary>
-    private const string Install = """
-        id redis || useradd --system --user-group redis
-        install -d -o redis -g redis /var/lib/redis /var/log/redis
-        chown -R redis:redis /etc/redis
-        install -d -m 700 /var/lib/membership/keeper
-        rm -rf /var/lib/membership/keeper/log
-        ln -s /var/log /var/lib/membership/keeper/log
-        """;
-
     private static readonly string[] Nodes = ["n1", "n2", "n3"];
 
-    [PackagedHostFact("agents", "databases")]
+    [LabFact]
     public async Task One_copy_is_promoted_and_the_others_follow_it_through_a_move_and_a_power_loss()
     {
-        using var hosts = new DocumentationTestHosts(Nodes, output.WriteLine, packageSets: ["agents", "databases"]);
+        using var hosts = new ManualHosts(Nodes, output.WriteLine);
         await hosts.CreateClusterAsync(Nodes);
-        foreach (var node in Nodes) await hosts.RunAsync(node, Install);
-        foreach (var block in DocumentationTestHosts.ReadCodeBlocks("recipes/ocf-agents.md")
+        foreach (var block in ManualHosts.ReadCodeBlocks("recipes/ocf-agents.md")
             .Where(static each => each.Section == "Agents with roles"))
             await hosts.RunBlockAsync(block);
         var first = await WaitForPrimaryAsync(hosts, Nodes);
@@ -38,14 +27,14 @@ public sealed class RedisTests(ITestOutputHelper output)
         // The agent's notify action polls the link to the new primary. If that fails first, a promotion waits for the action's timeout.
         foreach (var node in Nodes) await hosts.RunAsync(node, "! pgrep -f '/redis notif[y]'", isRepeated: true);
         string[] survivors = [.. Nodes.Except([second])];
-        hosts.PowerOff(second);
+        hosts.Lab.PowerOff(second);
         await hosts.RunAsync(first, $"mbr node confirm-down {second}", isRepeated: true);
         await WaitForPrimaryAsync(hosts, survivors);
         await hosts.RunAsync(first, "redis-cli -h 10.0.0.100 get item | grep stored", isRepeated: true);
     }
 
     /// <summary>Waits until Redis itself has one primary that all other nodes replicate from, and the cluster agrees.</summary>
-    private static async Task<string> WaitForPrimaryAsync(DocumentationTestHosts hosts, string[] nodes)
+    private static async Task<string> WaitForPrimaryAsync(ManualHosts hosts, string[] nodes)
     {
         var primary = await hosts.RunAsync(
             nodes[0],

@@ -18,7 +18,21 @@ internal sealed record ClusterTopology(
     /// <summary>The name of the host that runs the witness.</summary>
     public const string WitnessHostName = "witness";
 
-    private const UnixFileMode SecretFileMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+    /// <summary>Configures the witness and issues all certificates. n2 also gets one that is about to expire.</summary>
+    private const string WitnessScript = """
+        mbr ca init --dir pki
+        mbr ca issue witness --node --san 10.0.0.3 --dir pki --out /etc/membership/witness
+        cp pki/ca.pem /etc/membership
+        printf 'listen: "10.0.0.3:5403"\ntls: { ca: ca.pem, certificate: witness.pem, key: witness.key }\nclusters: any\n' \
+            >/etc/membership/witness.yaml
+        for node in n1 n2; do
+            mkdir $node
+            mbr ca issue $node --san membership://web/node/$node --dir pki --out $node/node
+            scp -p pki/ca.pem $node/* $node:/etc/membership/
+        done
+        mbr ca issue ending --san membership://web/node/n2 --days 1 --dir pki
+        scp -p pki/ending.* n2:/var/lib/
+        """;
 
     private const string WebServerScript = """
         #!/usr/bin/perl
@@ -36,7 +50,7 @@ internal sealed record ClusterTopology(
         Restart=always
         RestartSec=1
         [Install]
-        WantedBy=default.target
+        WantedBy=multi-user.target
 
         """;
 
@@ -62,7 +76,7 @@ internal sealed record ClusterTopology(
     /// <summary>Two nodes and a witness on a third host.</summary>
     public static ClusterTopology PairWithWitness { get; } = new(
         ["n1", "n2", WitnessHostName], 1,
-        "{ mode: majority, witness: { address: \"10.98.0.3:5403\", algorithm: ffsplit, ca_file: ca.pem, certificate_file: "
+        "{ mode: majority, witness: { address: \"10.0.0.3:5403\", algorithm: ffsplit, ca_file: ca.pem, certificate_file: "
         + "node.pem, key_file: node.key } }");
 
     /// <summary>
@@ -78,48 +92,34 @@ internal sealed record ClusterTopology(
     /// <summary>The names of the hosts that are cluster nodes.</summary>
     public IEnumerable<string> Nodes => HostNames.Where(static name => name != WitnessHostName);
 
-    /// <summary>Writes the configuration, keys and service files to the hosts' disks. Call this before they boot.</summary>
-    public void WriteHostFiles(SystemdHosts hosts)
+    /// <summary>Boots the hosts, and installs the configuration, keys and services. Starts no daemon.</summary>
+    /// <param name="options">Options of <c>lab.sh up</c>.</param>
+    public DebianLab CreateHosts(Action<string> output, params string[] options)
     {
+        var hosts = new DebianLab(output, HostNames, options);
         var key = $"1 active {Convert.ToBase64String(RandomNumberGenerator.GetBytes(32))}\n";
         foreach (var name in Nodes)
         {
             hosts.WriteFile(name, "/etc/membership/membership.yaml", ConfigurationYaml);
-            hosts.WriteFile(name, "/etc/membership/cluster.key", key, SecretFileMode);
+            hosts.WriteFile(name, "/etc/membership/cluster.key", key, isSecret: true);
             hosts.WriteFile(name, "/usr/sbin/web", WebServerScript);
-            hosts.WriteFile(name, "/etc/systemd/user/web.service", WebSystemdUnit);
+            hosts.WriteFile(name, "/usr/lib/systemd/system/web.service", WebSystemdUnit);
             hosts.WriteFile(name, "/var/lib/web", "data");
             hosts.WriteFile(name, "/usr/sbin/db", DbInitScript);
-            hosts.EnableUnit(name, "membershipd");
         }
 
-        if (HostNames.Contains(WitnessHostName)) PrepareWitness(hosts);
+        if (HostNames.Contains(WitnessHostName)) hosts.Run(WitnessHostName, WitnessScript);
+        return hosts;
     }
 
-    private void PrepareWitness(SystemdHosts hosts)
-    {
-        var folder = Directory.CreateTempSubdirectory("membership-ca.").FullName;
-        ExternalCommand.Run(ExecutablesUnderTest.CliPath, "ca", "init", "--dir", folder);
-        ExternalCommand.Run(ExecutablesUnderTest.CliPath, "ca", "issue", WitnessHostName, "--node", "--san", "10.98.0.3", "--dir", folder);
-        foreach (var name in Nodes)
-            ExternalCommand.Run(
-                ExecutablesUnderTest.CliPath, "ca", "issue", name, "--san", $"membership://web/node/{name}", "--dir", folder);
-        ExternalCommand.Run(
-            ExecutablesUnderTest.CliPath, "ca", "issue", "ending", "--san", "membership://web/node/n2", "--days", "1", "--dir", folder);
-        foreach (var name in HostNames)
-        {
-            var own = name == WitnessHostName ? name : "node";
-            foreach (var (file, place) in new[] { ("ca.pem", "ca.pem"), ($"{name}.pem", $"{own}.pem"), ($"{name}.key", $"{own}.key") })
-                hosts.WriteFile(name, $"/etc/membership/{place}", File.ReadAllText(Path.Combine(folder, file)), SecretFileMode);
-        }
+    /// <summary>Enables and starts the daemon or the witness on these hosts.</summary>
+    public static Task StartAsync(DebianLab hosts, params IEnumerable<string> names) => Task.WhenAll(names.Select(name => Task.Run(() =>
+        hosts.Run(name, $"systemctl enable --now {(name == WitnessHostName ? "membership-witness" : "membershipd")}"))));
 
-        foreach (var end in (string[])["pem", "key"])
-            hosts.WriteFile("n2", $"/var/lib/ending.{end}", File.ReadAllText(Path.Combine(folder, $"ending.{end}")), SecretFileMode);
-        hosts.WriteFile(
-            WitnessHostName, "/etc/membership/witness.yaml",
-            "listen: \"10.98.0.3:5403\"\ntls: { ca: ca.pem, certificate: witness.pem, key: witness.key }\nclusters: any\n");
-        hosts.EnableUnit(WitnessHostName, "membership-witness");
-        Directory.Delete(folder, recursive: true);
+    private string FormatNode(string name, int index)
+    {
+        var links = Enumerable.Range(0, LinkCount).Select(link => $"\"10.0.{link}.{index + 1}:5405\"");
+        return $"  - {{ name: {name}, id: {index + 1}, links: [{string.Join(", ", links)}]{ExtraNodeKeys(name)} }}";
     }
 
     private string ConfigurationYaml => $$"""
@@ -128,9 +128,9 @@ internal sealed record ClusterTopology(
         timing: lan
         quorum: {{Quorum}}
         nodes:
-        {{string.Join('\n', Nodes.Select((name, index) => $"  - {{ name: {name}, id: {index + 1}, links: [{string.Join(", ", Enumerable.Range(0, LinkCount).Select(link => $"\"{VirtualNetwork.Address(index + 1, link)}:5405\""))}]{ExtraNodeKeys(name)} }}"))}}
+        {{string.Join('\n', Nodes.Select(FormatNode))}}
         resources:
-          - { name: web-ip, type: ip, address: 10.98.0.100/24, prefer: n1, failback: always{{ExtraServiceKeys}} }
+          - { name: web-ip, type: ip, address: 10.0.0.100/24, prefer: n1, failback: always{{ExtraServiceKeys}} }
           - { name: web, type: systemd, unit: web, with: web-ip, check: 1s{{ExtraServiceKeys}} }
         {{ExtraResources}}
         """;

@@ -5,7 +5,7 @@ namespace Membership.EndToEnd.Diagnosis;
 /// <summary>Additional fault scenarios for three-node clusters, which run only in the system tests.</summary>
 internal static class ExtendedThreeNodeFaultScenarios
 {
-    private const string SystemdDropInDirectory = "/etc/systemd/user/membershipd.service.d";
+    private const string SystemdDropInDirectory = "/etc/systemd/system/membershipd.service.d";
     private const string RestartDaemonCommand = "systemctl daemon-reload; systemctl restart membershipd";
 
     /// <summary>
@@ -30,8 +30,8 @@ internal static class ExtendedThreeNodeFaultScenarios
         new("a host loses power", PowerOff("n3"), "n3", "unreachable") { ManualRepair = PowerOn("n3") },
         new("the host that runs the service loses power", PowerOff("n1"), "n1", "unreachable") { ManualRepair = PowerOn("n1") },
         new(
-            "two of three hosts lose power", hosts => Task.WhenAll(hosts.PowerOffAsync("n1"), hosts.PowerOffAsync("n3")),
-            "no quorum") { ExpectsOutage = true, ManualRepair = hosts => Task.WhenAll(hosts.BootAsync("n1"), hosts.BootAsync("n3")) },
+            "two of three hosts lose power", lab => Task.WhenAll(PowerOff("n1")(lab), PowerOff("n3")(lab)),
+            "no quorum") { ExpectsOutage = true, ManualRepair = lab => Task.WhenAll(PowerOn("n1")(lab), PowerOn("n3")(lab)) },
         new("a daemon is frozen", RunOn("n3", "systemctl kill --signal=STOP membershipd"), "n3", "frozen"),
         new(
             "the keeper on the service's node is frozen",
@@ -48,11 +48,11 @@ internal static class ExtendedThreeNodeFaultScenarios
                 NeedsSuggestedCommand = true,
             },
         new(
-            "a cable is unplugged", RunOn(SystemdHosts.SwitchHostName, "ip link set v3l1 down"), "Link B", "n3",
-            "down") { ManualRepair = RunOn(SystemdHosts.SwitchHostName, "ip link set v3l1 up") },
+            "a cable is unplugged", Do(static lab => lab.PullCable("n3", "eth1")), "Link B", "n3",
+            "down") { ManualRepair = Do(static lab => lab.PlugCable("n3")) },
         new(
             "a node receives no packets from one other node",
-            RunOn("n1", $"{ThreeNodeFaultScenarios.DropPacketsCommandPrefix} {{ 10.98.0.3, 10.98.1.3 }} drop'"), "n1", "n3",
+            RunOn("n1", $"{ThreeNodeFaultScenarios.DropPacketsCommandPrefix} {{ 10.0.0.3, 10.0.1.3 }} drop'"), "n1", "n3",
             "although n2 can reach both") { ManualRepair = RunOn("n1", "nft delete table inet faults") },
         new(
             "a clock is an hour ahead",

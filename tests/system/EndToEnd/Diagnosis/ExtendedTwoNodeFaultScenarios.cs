@@ -12,7 +12,7 @@ internal static class ExtendedTwoNodeFaultScenarios
     /// <summary>The scenarios for two nodes with a witness.</summary>
     public static IReadOnlyList<FaultScenario> WithWitness { get; } =
     [
-        new("the witness host loses power", PowerOff("witness"), "witness", "10.98.0.3") { ManualRepair = PowerOn("witness") },
+        new("the witness host loses power", PowerOff("witness"), "witness", "10.0.0.3") { ManualRepair = PowerOn("witness") },
         new(
             "a certificate is about to expire", RunOn("n2", SwapCertificatesCommand), "certificate of n2",
             "expires within") { ObserverNodeName = "n1", ManualRepair = RunOn("n2", SwapCertificatesCommand) },
@@ -23,10 +23,10 @@ internal static class ExtendedTwoNodeFaultScenarios
     [
         new(
             "both nodes run the service during a partition",
-            RunOn(SystemdHosts.SwitchHostName, $"{TwoNodeFaultScenarios.IsolatePortsCommandPrefix} on; done"), "web",
+            Do(static lab => lab.SilencePath("n1", "n2")), "web",
             "may be running on both")
             {
-                ManualRepair = RunOn(SystemdHosts.SwitchHostName, $"{TwoNodeFaultScenarios.IsolatePortsCommandPrefix} off; done"),
+                ManualRepair = Do(static lab => lab.Heal()),
             },
         new(
             "an exclusive resource is blocked by a powered-off node", PowerOff("n1"), "db", "is blocked",

@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using System.Net.Sockets;
 using System.Text;
 using Membership.Namespaces;
@@ -11,32 +10,30 @@ namespace Membership.EndToEnd.Diagnosis;
 internal sealed record Outlet(string Device, int Plug);
 
 /// <summary>
-/// Fake fence devices that power the simulated hosts, controlled through the agent names that the manual uses. A host's processes are dead
+/// Fake fence devices that power the lab's hosts, controlled through the agent names that the manual uses. A host's processes are dead
 /// before the agent gets its response.
 /// </summary>
 /// <remarks>A host with two outlets keeps running as long as one of them is on.</remarks>
 internal sealed class FakeFenceDevices : IAsyncDisposable
 {
-    private const UnixFileMode SecretFileMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+    private const string FolderOnHosts = "/lab/fence-devices";
     private const string Password = "of-the-devices";
 
     private readonly string _folder;
     private readonly Socket _socket = new(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
     private readonly CancellationTokenSource _stop = new();
-    private readonly ConcurrentBag<Task> _bootTasks = [];
     // The powered outlets of each host. Only the serving loop accesses this.
     private readonly Dictionary<string, HashSet<Outlet>> _poweredOutlets = [];
-    private readonly SystemdHosts _hosts;
+    private readonly DebianLab _hosts;
     private readonly Task _serverTask;
 
-    /// <param name="hosts">The hosts, which must not have booted yet.</param>
     /// <param name="outlets">The outlets of each host.</param>
     /// <param name="agent">The name of the fence agent in the cluster configuration.</param>
     /// <param name="secretFile">The name of the devices' password file in the cluster configuration.</param>
-    public FakeFenceDevices(SystemdHosts hosts, IReadOnlyDictionary<string, Outlet[]> outlets, string agent, string secretFile)
+    public FakeFenceDevices(DebianLab hosts, IReadOnlyDictionary<string, Outlet[]> outlets, string agent, string secretFile)
     {
-        (_hosts, _folder) = (hosts, hosts.CreateSharedDirectory("fence-devices"));
-        _socket.Bind(new UnixDomainSocketEndPoint(HookSocketPath));
+        (_hosts, _folder) = (hosts, Directory.CreateDirectory(Path.Combine(hosts.SharedDirectory, "fence-devices")).FullName);
+        _socket.Bind(new UnixDomainSocketEndPoint(Path.Combine(_folder, "test")));
         _socket.Listen();
         foreach (var device in outlets.Values.SelectMany(static of => of).Select(static outlet => outlet.Device).Distinct())
         {
@@ -46,8 +43,8 @@ internal sealed class FakeFenceDevices : IAsyncDisposable
 
         foreach (var hostName in hosts.Names)
         {
-            hosts.WriteFile(hostName, $"/usr/sbin/{agent}", AgentScript, SecretFileMode | UnixFileMode.UserExecute);
-            hosts.WriteFile(hostName, $"/etc/membership/{secretFile}", $"{Password}\n", SecretFileMode);
+            hosts.WriteFile(hostName, $"/usr/sbin/{agent}", AgentScript);
+            hosts.WriteFile(hostName, $"/etc/membership/{secretFile}", $"{Password}\n", isSecret: true);
             _poweredOutlets[hostName] = [.. outlets[hostName]];
             foreach (var outlet in outlets[hostName]) PlugIn(hostName, outlet);
         }
@@ -55,20 +52,18 @@ internal sealed class FakeFenceDevices : IAsyncDisposable
         _serverTask = Task.Run(ServeAsync);   // Avoids the test's synchronization context, whose threads block while commands run.
     }
 
-    private string HookSocketPath => Path.Combine(_folder, "test");
-
     /// <summary>
     /// A wrapper that makes the fake agent look like a real one. It derives the state directory from the address, and adds a default plug
     /// for a BMC.
     /// </summary>
-    private string AgentScript => $$"""
+    private static string AgentScript => $$"""
         #!/bin/bash
-        agent={{Path.Combine(ExecutablesUnderTest.RepositoryRoot, "tests/support/StandIns/fence_standin")}}
+        agent=/usr/sbin/fence_lab
         if [ $# -gt 0 ]; then
             "$agent" "$@" | sed '/name="state_dir"/,/<\/parameter>/d; /name="plug"/s/required="1"/required="0"/; s/name="verbose"/name="lanplus"/'
         else
             words=$(grep -v ^lanplus=)
-            printf 'plug=1\n%s\nstate_dir=%s\n' "$words" "{{_folder}}/$(sed -n 's/^ip=//p' <<<"$words")" | "$agent"
+            printf 'plug=1\n%s\nstate_dir=%s\n' "$words" "{{FolderOnHosts}}/$(sed -n 's/^ip=//p' <<<"$words")" | "$agent"
         fi
 
         """;
@@ -91,7 +86,6 @@ internal sealed class FakeFenceDevices : IAsyncDisposable
     {
         await _stop.CancelAsync();
         await _serverTask;
-        await Task.WhenAll(_bootTasks);   // Fails the test if a host failed to boot.
         _socket.Dispose();
         _stop.Dispose();
     }
@@ -105,12 +99,12 @@ internal sealed class FakeFenceDevices : IAsyncDisposable
             SetBehavior(outlet.Device, hook, $$"""
                 #!/usr/bin/perl
                 use IO::Socket::UNIX;
-                my $test = IO::Socket::UNIX->new('{{HookSocketPath}}') or die "$!\n";
+                my $test = IO::Socket::UNIX->new('{{FolderOnHosts}}/test') or die "$!\n";
                 print $test "{{hostName}} {{outlet.Device}} {{outlet.Plug}} {{action}}\n";
                 exit(<$test> ne "done\n");
 
                 """);
-            File.SetUnixFileMode(Path.Combine(_folder, outlet.Device, hook), SecretFileMode | UnixFileMode.UserExecute);
+            File.SetUnixFileMode(Path.Combine(_folder, outlet.Device, hook), UnixFileMode.UserRead | UnixFileMode.UserExecute);
         }
     }
 
@@ -125,7 +119,7 @@ internal sealed class FakeFenceDevices : IAsyncDisposable
                 // The hook was killed before it sent its request.
                 if (await reader.ReadLineAsync(_stop.Token) is not { } request) continue;
                 var words = request.Split(' ');
-                await SwitchOutletAsync(words[0], new Outlet(words[1], int.Parse(words[2], null)), isOn: words[3] == "on");
+                SwitchOutlet(words[0], new Outlet(words[1], int.Parse(words[2], null)), isOn: words[3] == "on");
                 await RespondAsync(hook);
             }
         }
@@ -135,14 +129,16 @@ internal sealed class FakeFenceDevices : IAsyncDisposable
         }
     }
 
-    private async Task SwitchOutletAsync(string hostName, Outlet outlet, bool isOn)
+    private void SwitchOutlet(string hostName, Outlet outlet, bool isOn)
     {
         var powered = _poweredOutlets[hostName];
         var hadPower = powered.Count > 0;
         if (isOn) powered.Add(outlet);
         else powered.Remove(outlet);
-        if (hadPower && powered.Count == 0) await _hosts.PowerOffAsync(hostName);
-        if (!hadPower && powered.Count > 0) _bootTasks.Add(_hosts.BootAsync(hostName));
+        if (hadPower && powered.Count == 0) _hosts.Crash(hostName);
+        if (hadPower || powered.Count == 0) return;
+        _hosts.PlugCable(hostName);   // Ends the isolation for which it may have been fenced.
+        _hosts.Boot(hostName);
     }
 
     private static async Task RespondAsync(NetworkStream hook)

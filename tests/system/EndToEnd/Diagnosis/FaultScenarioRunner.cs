@@ -11,21 +11,20 @@ namespace Membership.EndToEnd.Diagnosis;
 /// </summary>
 internal sealed class FaultScenarioRunner : IAsyncDisposable
 {
-    private const string ServiceAddress = "10.98.0.100";
+    private const string ServiceAddress = "10.0.0.100";
 
     /// <summary>The status reports a failed write for a minute after the disk is repaired; the rest is for the repair itself.</summary>
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(60 + 40);
 
-    private readonly SystemdHosts _hosts;
+    private readonly DebianLab _hosts;
     private readonly ServiceDowntimeMonitor _client;
     private readonly Action<string> _output;
 
     private FaultScenarioRunner(ClusterTopology topology, Action<string> output)
     {
         _output = output;
-        _hosts = new SystemdHosts(topology.HostNames, topology.LinkCount, output);
-        topology.WriteHostFiles(_hosts);
-        _client = new ServiceDowntimeMonitor(_hosts.Network, new IPEndPoint(IPAddress.Parse(ServiceAddress), 80));
+        _hosts = topology.CreateHosts(output);
+        _client = new ServiceDowntimeMonitor(_hosts.GetNetwork(DebianLab.Client), new IPEndPoint(IPAddress.Parse(ServiceAddress), 80));
     }
 
     /// <summary>Runs all scenarios in order, and fails the test at the end if any of them failed.</summary>
@@ -64,7 +63,7 @@ internal sealed class FaultScenarioRunner : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await _client.DisposeAsync();
-        await _hosts.DisposeAsync();
+        _hosts.Dispose();
     }
 
     private static async Task<FaultScenarioRunner> StartAsync(ClusterTopology topology, Action<string> output)
@@ -72,7 +71,9 @@ internal sealed class FaultScenarioRunner : IAsyncDisposable
         var cluster = new FaultScenarioRunner(topology, output);
         try
         {
-            await Task.WhenAll(cluster._hosts.Names.Select(cluster._hosts.BootAsync));
+            // A scenario fills this disk. None powers n2 off.
+            cluster._hosts.Run("n2", "mount --mkdir -t tmpfs -o size=16m,mode=700 tmpfs /var/lib/membership");
+            await ClusterTopology.StartAsync(cluster._hosts, topology.HostNames);
             await cluster.WaitUntilHealthyAsync("n1");
             return cluster;
         }
@@ -106,7 +107,7 @@ internal sealed class FaultScenarioRunner : IAsyncDisposable
 
         if (scenario.ManualRepair is { } manualRepair) await manualRepair(_hosts);
         if (scenario.ManualRepair is null || scenario.NeedsSuggestedCommand)
-            _hosts.RunOrFail(problem.On.Length > 0 ? _hosts.ResolveHost(problem.On) : scenario.ObserverNodeName, problem.Command);
+            _hosts.Run(problem.On.Length > 0 ? ResolveHost(problem.On) : scenario.ObserverNodeName, problem.Command);
         if (scenario.FinalRepair is { } finalRepair)
         {
             await Eventually.HoldsAsync(
@@ -123,6 +124,9 @@ internal sealed class FaultScenarioRunner : IAsyncDisposable
             + $"{Stopwatch.GetElapsedTime(started).TotalSeconds:0.0} s; "
             + $"longest downtime {_client.TakeLongestDowntime().TotalSeconds:0.0} s";
     }
+
+    private string ResolveHost(string nameOrAddress) =>
+        _hosts.Names.Where((name, index) => nameOrAddress == name || nameOrAddress == $"10.0.0.{index + 1}").Single();
 
     private async Task<(ReportedProblem Problem, StatusScreen Screen)> WaitForProblemAsync(FaultScenario scenario)
     {

@@ -15,21 +15,21 @@ namespace Membership.EndToEnd.Diagnosis;
 internal sealed class FencedCluster : IAsyncDisposable
 {
     /// <summary>The timeout for waits. It is long enough for hosts to boot while other tests are running.</summary>
-    public static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(60);
+    public static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(90);
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(300);   // Each poll starts two processes.
 
-    private readonly string _startLogDirectory = Directory.CreateTempSubdirectory("membership-runs.").FullName;
+    private readonly string _startLogDirectory;
     private readonly Action<string> _output;
 
-    private FencedCluster(ClusterTopology topology, Action<string> output)
+    private FencedCluster(ClusterTopology topology, Action<string> output, string[] labOptions)
     {
         _output = output;
-        Directory.CreateDirectory(LockFileDirectory);
-        Hosts = new SystemdHosts(topology.HostNames, topology.LinkCount, output);
+        Hosts = topology.CreateHosts(output, labOptions);
+        _startLogDirectory = Path.Combine(Hosts.SharedDirectory, "runs");
+        Directory.CreateDirectory(Path.Combine(_startLogDirectory, "locks"));
         FenceDevices =
             new FakeFenceDevices(Hosts, topology.HostNames.ToDictionary(static machine => machine, OutletsOf), "fence_apc", "apc.secret");
-        topology.WriteHostFiles(Hosts);
         foreach (var machine in topology.HostNames)
         {
             Hosts.WriteFile(machine, "/usr/sbin/run-once", RunOnceScript);
@@ -38,10 +38,10 @@ internal sealed class FencedCluster : IAsyncDisposable
     }
 
     /// <summary>The address of the PDU that powers all hosts. Plug 1 powers n1, and so on.</summary>
-    public const string PduAddress = "10.98.9.1";
+    public const string PduAddress = "10.0.9.1";
 
     /// <summary>The address of the PDU for the second power supply of n3.</summary>
-    public const string SecondPduAddress = "10.98.9.2";
+    public const string SecondPduAddress = "10.0.9.2";
 
     /// <summary>Three nodes, of which n3 has two power supplies.</summary>
     public static ClusterTopology ThreeNodes { get; } =
@@ -62,15 +62,13 @@ internal sealed class FencedCluster : IAsyncDisposable
 
         """;
 
-    private string LockFileDirectory => Path.Combine(_startLogDirectory, "locks");
-
-    private string RunOnceScript => $$"""
+    private const string RunOnceScript = """
         #!/usr/bin/perl
         use Fcntl ':flock';
         use Sys::Hostname;
         use Time::HiRes 'time';
-        open my $runs, '>>', "{{_startLogDirectory}}/$ARGV[0]" or die "$!\n";
-        open my $lock, '>', "{{LockFileDirectory}}/$ARGV[0]" or die "$!\n";
+        open my $runs, '>>', "/lab/runs/$ARGV[0]" or die "$!\n";
+        open my $lock, '>', "/lab/runs/locks/$ARGV[0]" or die "$!\n";
         sub note { syswrite $runs, sprintf("%s %.3f %s\n", hostname(), time, shift) }
         note(flock($lock, LOCK_EX | LOCK_NB) ? 'begins' : 'is the second one');
         $SIG{TERM} = sub { note('ends'); exit };
@@ -95,21 +93,22 @@ internal sealed class FencedCluster : IAsyncDisposable
         """;
 
     /// <summary>The cluster's hosts.</summary>
-    public SystemdHosts Hosts { get; }
+    public DebianLab Hosts { get; }
 
     /// <summary>The fake fence devices that power the hosts.</summary>
     public FakeFenceDevices FenceDevices { get; }
 
     /// <summary>Boots all hosts and waits until the cluster is healthy and both services are running.</summary>
-    /// <param name="prepare">Writes additional files to the hosts' disks before they boot.</param>
+    /// <param name="prepare">Prepares the hosts before their daemons start.</param>
+    /// <param name="labOptions">Options of <c>lab.sh up</c>.</param>
     public static async Task<FencedCluster> StartAsync(
-        ClusterTopology topology, Action<string> output, Action<SystemdHosts>? prepare = null)
+        ClusterTopology topology, Action<string> output, Action<DebianLab>? prepare = null, params string[] labOptions)
     {
-        var cluster = new FencedCluster(topology, output);
+        var cluster = new FencedCluster(topology, output, labOptions);
         prepare?.Invoke(cluster.Hosts);
         try
         {
-            await Task.WhenAll(topology.HostNames.Select(cluster.Hosts.BootAsync));
+            await ClusterTopology.StartAsync(cluster.Hosts, topology.HostNames);
             foreach (var service in (string[])["db", "disk"]) await cluster.WaitForStartAsync(service);
             await cluster.WaitUntilHealthyAsync();
             return cluster;
@@ -200,9 +199,8 @@ internal sealed class FencedCluster : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await FenceDevices.DisposeAsync();
-        await Hosts.DisposeAsync();
         foreach (var line in AllLogLines) _output(line);
-        Directory.Delete(_startLogDirectory, recursive: true);
+        Hosts.Dispose();
     }
 
     private string[] AllLogLines =>
@@ -229,8 +227,8 @@ internal sealed class FencedCluster : IAsyncDisposable
     private string DescribeAllHosts() =>
         string.Join(
             '\n',
-            Hosts.Names.Where(Hosts.IsPoweredOn)
-                .Select(name => $"{name}# mbr status\n{Hosts.Execute(name, "mbr status; mbr why db; mbr why disk").Output}"));
+            Hosts.Names.Where(Hosts.IsRunning)
+                .Select(name => $"{name}# mbr status\n{Hosts.Execute(name, "set +e; mbr status; mbr why db; mbr why disk").Output}"));
 
     private List<(string Machine, DateTime At)> ReadStarts(string service) =>
     [

@@ -1,3 +1,4 @@
+using Membership.Namespaces;
 using Xunit;
 using static Membership.EndToEnd.Diagnosis.FaultScenario;
 
@@ -14,9 +15,9 @@ internal static class PartitionScenarios
         new(
             "a firewall drops UDP between two groups of nodes",
             RunOnMinority(
-                $"{ThreeNodeFaultScenarios.DropPacketsCommandPrefix} {{ 10.98.0.1, 10.98.0.2, 10.98.0.3 }} meta l4proto udp drop; "
+                $"{ThreeNodeFaultScenarios.DropPacketsCommandPrefix} {{ 10.0.0.1, 10.0.0.2, 10.0.0.3 }} meta l4proto udp drop; "
                 + "add chain inet faults out { type filter hook output priority -200; }; "
-                + "add rule inet faults out ip daddr { 10.98.0.1, 10.98.0.2, 10.98.0.3 } meta l4proto udp drop'"),
+                + "add rule inet faults out ip daddr { 10.0.0.1, 10.0.0.2, 10.0.0.3 } meta l4proto udp drop'"),
             "n4 and n5", "network partition or firewall")
         {
             CheckWhileReported = CheckBothSides,
@@ -24,10 +25,10 @@ internal static class PartitionScenarios
         },
     ];
 
-    private static void CheckBothSides(SystemdHosts hosts)
+    private static void CheckBothSides(DebianLab hosts)
     {
         // From then on, a single silent node whose host responds would count as frozen.
-        hosts.RunOrFail("n5", "timeout 30 sh -c 'until mbr status | grep -q \"still responds over TCP\"; do sleep 0.5; done'");
+        hosts.Run("n5", "timeout 30 sh -c 'until mbr status | grep -q \"still responds over TCP\"; do sleep 0.5; done'");
         foreach (var host in hosts.Names)
         {
             var screen = StatusScreen.Capture(hosts, host);
@@ -38,6 +39,6 @@ internal static class PartitionScenarios
         }
     }
 
-    private static Func<SystemdHosts, Task> RunOnMinority(string line) => hosts =>
+    private static Func<DebianLab, Task> RunOnMinority(string line) => hosts =>
         Task.WhenAll(Minority.Select(host => RunOn(host, line)(hosts)));
 }

@@ -9,7 +9,7 @@ namespace Membership.EndToEnd.Diagnosis;
 /// </summary>
 internal static class ReadinessScenarios
 {
-    private const string UnitFile = "/etc/systemd/user/web.service";
+    private const string UnitFile = "/usr/lib/systemd/system/web.service";
 
     /// <summary>The scenarios for three nodes.</summary>
     public static IReadOnlyList<FaultScenario> All { get; } =
@@ -23,7 +23,7 @@ internal static class ReadinessScenarios
                 AssertOutput(hosts, "mbr check problems", 7, "no ready standby");
                 AssertOutput(hosts, "mbr check resources", 7, "no ready standby: web");
                 // The exit code is left out, because it also depends on the test host's clock source and load.
-                hosts.RunOrFail("n2", "mbr doctor | grep 'warning.*no ready standby'");
+                hosts.Run("n2", "(mbr doctor || true) | grep 'warning.*no ready standby'");
                 AssertOutput(hosts, "mbr whatif power n1", 1, "stays down", "web is not ready on");
             },
             ManualRepair = RunOnStandbys($"mv /var/lib/web.service {UnitFile}"),
@@ -42,13 +42,13 @@ internal static class ReadinessScenarios
         new("the cable that carries the virtual IP is pulled", PredictAndPullCableAsync, "Link A", "n1", "down")
         {
             CheckWhileReported = static hosts =>
-                hosts.RunOrFail("n2", "timeout 30 sh -c 'until mbr why web | grep -q \"running on n2\"; do sleep 0.2; done'"),
-            ManualRepair = RunOn(SystemdHosts.SwitchHostName, "ip link set v1l0 up"),
+                hosts.Run("n2", "timeout 30 sh -c 'until mbr why web | grep -q \"running on n2\"; do sleep 0.2; done'"),
+            ManualRepair = Do(static lab => lab.PlugCable("n1")),
         },
     ];
 
     /// <summary>Runs a command on n2, and checks its exit code and that its output contains all the given texts.</summary>
-    private static void AssertOutput(SystemdHosts hosts, string command, int exitCode, params string[] texts)
+    private static void AssertOutput(DebianLab hosts, string command, int exitCode, params string[] texts)
     {
         var (code, output, error) = hosts.Execute("n2", command);
         Assert.True(
@@ -56,16 +56,16 @@ internal static class ReadinessScenarios
             $"expected exit code {exitCode} and {string.Join(", ", texts)} from {command}, but it exited with {code}:\n{output}{error}");
     }
 
-    private static async Task PredictAndPullCableAsync(SystemdHosts hosts)
+    private static async Task PredictAndPullCableAsync(DebianLab hosts)
     {
         // An earlier scenario counts as repaired as soon as one standby has its unit again.
         await Eventually.HoldsAsync("every standby to be ready", TimeSpan.FromMinutes(1), () =>
             hosts.Execute("n2", "mbr resource show web --json") is (0, var json, _)
                 && !json.Contains("unit-missing", StringComparison.Ordinal));
-        AssertOutput(hosts, "mbr whatif cable n1/A | tr -s ' '", 0, "web-ip n1 n2", "web n1 n2");
-        await RunOn(SystemdHosts.SwitchHostName, "ip link set v1l0 down")(hosts);
+        AssertOutput(hosts, "set +o pipefail; mbr whatif cable n1/A | tr -s ' '", 0, "web-ip n1 n2", "web n1 n2");
+        hosts.PullCable("n1", "eth0");
     }
 
-    private static Func<SystemdHosts, Task> RunOnStandbys(string line) => hosts =>
+    private static Func<DebianLab, Task> RunOnStandbys(string line) => hosts =>
         Task.WhenAll(((string[])["n2", "n3"]).Select(host => RunOn(host, $"{line} && systemctl daemon-reload")(hosts)));
 }

@@ -12,7 +12,7 @@ internal sealed class ServiceDowntimeMonitor : IAsyncDisposable
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromMilliseconds(500);
 
-    private readonly VirtualNetwork _network;
+    private readonly NetworkNamespace _network;
     private readonly IPEndPoint _service;
     private readonly CancellationTokenSource _stop = new();
     private readonly Lock _lock = new();
@@ -22,7 +22,7 @@ internal sealed class ServiceDowntimeMonitor : IAsyncDisposable
     private TimeSpan _longestDowntime;
 
     /// <summary>Starts polling immediately.</summary>
-    public ServiceDowntimeMonitor(VirtualNetwork network, IPEndPoint service)
+    public ServiceDowntimeMonitor(NetworkNamespace network, IPEndPoint service)
     {
         (_network, _service) = (network, service);
         _polling = Task.Run(PollAsync);
@@ -85,7 +85,7 @@ internal sealed class ServiceDowntimeMonitor : IAsyncDisposable
     /// <summary>Sends one request. Returns the name of the responding host, or null on a timeout or connection error.</summary>
     private async Task<string?> RequestAsync()
     {
-        using var socket = _network.OpenSocket(VirtualNetwork.FirstExternalHost, SocketType.Stream, ProtocolType.Tcp);
+        using var socket = _network.OpenSocket(SocketType.Stream, ProtocolType.Tcp);
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token);
         timeout.CancelAfter(RequestTimeout);
         var response = new byte[16];

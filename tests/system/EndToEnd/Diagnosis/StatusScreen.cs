@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Membership.Namespaces;
 
 namespace Membership.EndToEnd.Diagnosis;
 
@@ -12,7 +13,7 @@ internal sealed record ReportedProblem(string Id, string Level, string Text, str
 internal sealed record StatusScreen(string Text, string State, IReadOnlyList<ReportedProblem> Problems)
 {
     /// <summary>Runs <c>mbr status</c> and <c>mbr status --json</c> on a host.</summary>
-    public static StatusScreen Capture(SystemdHosts hosts, string hostName)
+    public static StatusScreen Capture(DebianLab hosts, string hostName)
     {
         var (_, text, error) = hosts.Execute(hostName, "mbr status");
         var (_, jsonOutput, _) = hosts.Execute(hostName, "mbr status --json");

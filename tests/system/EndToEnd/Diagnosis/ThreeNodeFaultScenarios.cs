@@ -18,10 +18,11 @@ internal static class ThreeNodeFaultScenarios
             "a service can no longer start on its node", RunOn("n1", "rm /var/lib/web; systemctl kill --signal=KILL web"), "web",
             "failed on n1") { ManualRepair = RunOn("n1", "touch /var/lib/web"), NeedsSuggestedCommand = true },
         new(
-            "a disk is full", RunOn("n2", "dd if=/dev/zero of=/var/backup bs=1M || true"), "disk of n2",
-            "full") { ObserverNodeName = "n3", ManualRepair = RunOn("n2", "rm /var/backup") },
+            "a disk is full",
+            RunOn("n2", "mountpoint /var/lib/membership; dd if=/dev/zero of=/var/lib/membership/filler bs=1M || true"),
+            "disk of n2", "full") { ObserverNodeName = "n3", ManualRepair = RunOn("n2", "rm /var/lib/membership/filler") },
         new(
-            "a link works in one direction only", RunOn("n1", $"{DropPacketsCommandPrefix} 10.98.0.3 drop'"), "Link A",
+            "a link works in one direction only", RunOn("n1", $"{DropPacketsCommandPrefix} 10.0.0.3 drop'"), "Link A",
             "n1 receives no packets from n3") { ManualRepair = RunOn("n1", "nft delete table inet faults") },
     ];
 }

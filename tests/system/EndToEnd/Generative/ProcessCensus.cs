@@ -83,7 +83,8 @@ internal sealed class ProcessCensus(DebianLab lab)
         ["nginx:", "master", .., "master_process", "on;"] => Service.Site,
         ["/usr/sbin/mariadbd", "--bind-address=*", ..] => Service.MariaDb,
         ["/usr/bin/python3", var script, _] when script.EndsWith("/writer.py", StringComparison.Ordinal) => Service.Writer,
-        ["/usr/lib/postgresql/15/bin/postgres", "-D", .. var options] when !options.Contains("-C") => Service.Database,
+        [var program, "-D", .. var options] when program.EndsWith("/bin/postgres", StringComparison.Ordinal) && !options.Contains("-C") =>
+            Service.Database,
         _ => null,
     };
 

@@ -58,7 +58,7 @@ internal static class ServiceCluster
             mkdir /srv/files
             pg_conftool set ssl off
             pg_conftool set shared_buffers 16MB
-            echo 'host postgres postgres samenet trust' >>/etc/postgresql/15/main/pg_hba.conf
+            echo 'host postgres postgres samenet trust' | tee -a /etc/postgresql/*/main/pg_hba.conf
             [ {node} = n1 ] || rm -r {PostgresCluster.DataDirectory}
             """);
     }
@@ -93,8 +93,8 @@ internal static class ServiceCluster
           - name: db
             type: postgresql
             copies: [n1, n2, n3]
-            data: {{PostgresCluster.DataDirectory}}
-            config: /etc/postgresql/15/main/postgresql.conf
+            data: /var/lib/postgresql/{{DebianLab.PostgresVersion}}/main
+            config: /etc/postgresql/{{DebianLab.PostgresVersion}}/main/postgresql.conf
             replication: { user: replicator, secret_file: replication.secret }
           - { name: db-ip, type: ip, address: {{Database.Address}}/24, with: db }
           - { name: backend, type: process, command: [/usr/sbin/nginx, -c, /etc/nginx/backend.conf], copies: all }

@@ -12,45 +12,32 @@ public sealed class FirewallPairTests(ITestOutputHelper output) : IDisposable
     private const int ConnectionCount = 60;
     private const string FailbackSection = "Move back after a failure";
 
-    /// <summary>Starts the units of the two packages, because the hosts have no systemd.</summary>
-    private const string Units = """
-        systemctl() {
-            case $* in
-                'enable --now nftables') nft -f /etc/nftables.conf ;;
-                'restart conntrackd') conntrackd -d >>/var/log/conntrackd 2>&1 </dev/null ;;
-                *) command systemctl "$@" ;;
-            esac
-        }
-
-        """;
-
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(60);
 
-    private readonly DocumentationTestHosts _hosts = new(["fw1", "fw2", "client", "server"], output.WriteLine, packageSets: ["firewall"]);
+    private readonly ManualHosts _hosts =
+        new(["fw1", "fw2", "client", "server"], output.WriteLine, "--subnets", "eth0=10.0.0. eth1=192.0.2. eth2=10.0.9.");
     private readonly List<(NetworkStream Client, NetworkStream Server)> _connections = [];
 
-    [PackagedHostFact("firewall")]
+    [LabFact]
     public async Task All_connections_survive_a_power_loss_and_the_move_back()
     {
         await ConnectCablesAsync();
-        var isFailback = DocumentationTestHosts.ReadCodeBlocks("recipes/firewall-pair.md")
+        var isFailback = ManualHosts.ReadCodeBlocks("recipes/firewall-pair.md")
             .ToLookup(static block => block.Section == FailbackSection);
-        foreach (var block in isFailback[false])
-            await _hosts.RunBlockAsync(block.File is null ? block with { Text = Units + block.Text } : block);
+        foreach (var block in isFailback[false]) await _hosts.RunBlockAsync(block);
         // At the first start, the node that is ready first gets the addresses.
         await _hosts.RunAsync("fw1", "mbr resource move outside fw1; mbr resource move outside");
         await OpenConnectionsAsync();
         await ExchangeAsync(1);
         await WaitForEntriesAsync("fw2", ConnectionCount);
 
-        await _hosts.RunAsync("fw1", "for card in eth0 eth1 eth2; do ip link set $card down; done");
-        _hosts.PowerOff("fw1");
+        _hosts.Lab.PowerOff("fw1");
 
         await ExchangeAsync(2);
 
         await RebootAsync();
         await WaitForEntriesAsync("fw1", ConnectionCount);
-        Assert.True(_hosts.HasAddress("fw2", "10.0.0.100"));
+        Assert.True(_hosts.Lab.HasAddress("fw2", "10.0.0.100"));
         await _hosts.RunBlockAsync(Assert.Single(isFailback[true]));
         await _hosts.RunAsync("fw2", "sysctl net.ipv4.ip_forward=0");
 
@@ -69,37 +56,28 @@ public sealed class FirewallPairTests(ITestOutputHelper output) : IDisposable
 
     private async Task ConnectCablesAsync()
     {
-        ExtraNetwork.Connect(_hosts, "eth1", "192.0.2", "fw1", "fw2", "server");
-        ExtraNetwork.Connect(_hosts, "eth2", "10.0.9", "fw1", "fw2");
-        await _hosts.RunAsync("server", "ip link set eth0 down");
-        await _hosts.RunAsync("client", "ip route add default via 10.0.0.100");
-        foreach (var node in (string[])["fw1", "fw2"]) await _hosts.RunAsync(node, "mkdir -p /etc/sysctl.d");
+        await _hosts.RunAsync("server", "networkctl down eth0 eth2");
+        await _hosts.RunAsync("client", "networkctl down eth1 eth2; ip route replace default via 10.0.0.100");
     }
 
-    // The network namespace outlives the simulated power loss, so its state is cleared here.
     private async Task RebootAsync()
     {
-        await _hosts.RunAsync("fw1", "conntrack -F; ip address flush to 192.0.2.100");
-        await WaitForEntriesAsync("fw1", 0);
-        await _hosts.RunAsync("fw1", Units + """
-            systemctl enable --now nftables
-            for card in eth0 eth1 eth2; do ip link set $card up; done
-            systemctl restart conntrackd
-            """);
-        await _hosts.PowerOnAsync("fw1");
+        _hosts.Lab.PowerOn("fw1");
+        // The lab's hosts do not apply these files at boot.
+        await _hosts.RunAsync("fw1", "sysctl -p /etc/sysctl.d/firewall.conf");
         await _hosts.RunAsync("fw1", "mbr check resources && mbr check links", isRepeated: true);
     }
 
     private async Task OpenConnectionsAsync()
     {
         using var limit = new CancellationTokenSource(WaitTimeout);
-        using var listener = _hosts.Network.OpenSocket(_hosts.GetHostNumber("server"), SocketType.Stream, ProtocolType.Tcp);
+        using var listener = _hosts.Lab.GetNetwork("server").OpenSocket(SocketType.Stream, ProtocolType.Tcp);
         var address = IPEndPoint.Parse("192.0.2.4:80");
         listener.Bind(address);
         listener.Listen();
         while (_connections.Count < ConnectionCount)
         {
-            var client = _hosts.Network.OpenSocket(_hosts.GetHostNumber("client"), SocketType.Stream, ProtocolType.Tcp);
+            var client = _hosts.Lab.GetNetwork("client").OpenSocket(SocketType.Stream, ProtocolType.Tcp);
             await client.ConnectAsync(address, limit.Token);
             var server = await listener.AcceptAsync(limit.Token);
             _connections.Add((new NetworkStream(client, ownsSocket: true), new NetworkStream(server, ownsSocket: true)));

@@ -13,16 +13,16 @@ public sealed class SerialLinkTests(ITestOutputHelper output)
     private const string Refusal = "not sent: only a serial link is up";
     private const string SendMebibyte = "mbr group send bulk --count 1 --size 1048576";
 
-    [RootFact]
+    [LabFact]
     public async Task Serial_line_alone_keeps_the_view_refuses_bulk_data_and_carries_a_move()
     {
-        using var hosts = new DocumentationTestHosts(["n1", "n2"], output.WriteLine);
+        using var hosts = new ManualHosts(["n1", "n2"], output.WriteLine, "--subnets", "eth0=10.0.0. ppp0=10.0.9.");
         await StartAsync(hosts);
         await hosts.RunAsync("n1", SendMebibyte);
         var views = ReadViews(hosts);
         Assert.NotEmpty(views);
 
-        hosts.SetPartitioned();
+        hosts.Lab.SilencePort("n1", "eth0");
         await hosts.RunAsync("n1", "[[ $(mbr check links) == *'not up: n2/A'* ]]", isRepeated: true);
 
         await hosts.RunAsync("n1", "mbr group send bulk --count 1 --size 1024");
@@ -32,11 +32,11 @@ public sealed class SerialLinkTests(ITestOutputHelper output)
         var started = Stopwatch.GetTimestamp();
         await hosts.RunAsync("n1", "mbr resource move web-ip n2");
         output.WriteLine($"the move took {Stopwatch.GetElapsedTime(started).TotalSeconds:0.0} s, including the start of mbr");
-        Assert.Equal((false, true), (hosts.HasAddress("n1", "10.0.0.100"), hosts.HasAddress("n2", "10.0.0.100")));
+        Assert.Equal((false, true), (hosts.Lab.HasAddress("n1", "10.0.0.100"), hosts.Lab.HasAddress("n2", "10.0.0.100")));
         await hosts.RunAsync("n2", "mbr lock run job -- true");
         Assert.DoesNotContain("link-narrow", await hosts.RunAsync("n1", "mbr status --json || true"), StringComparison.Ordinal);
 
-        hosts.SetPartitioned(false);
+        hosts.Lab.Heal();
         await hosts.RunAsync("n1", "mbr check links", isRepeated: true);
         await hosts.RunAsync("n1", SendMebibyte);
         Assert.Equal(views, ReadViews(hosts));
@@ -46,11 +46,10 @@ public sealed class SerialLinkTests(ITestOutputHelper output)
         await hosts.RunAsync("n1", SendMebibyte);
     }
 
-    private static async Task StartAsync(DocumentationTestHosts hosts)
+    private static async Task StartAsync(ManualHosts hosts)
     {
-        var isPpp = DocumentationTestHosts.ReadCodeBlocks("recipes/serial-link.md").ToLookup(static block => block.Section == "Set up PPP");
+        var isPpp = ManualHosts.ReadCodeBlocks("recipes/serial-link.md").ToLookup(static block => block.Section == "Set up PPP");
         foreach (var block in isPpp[true].Where(static block => block.File is not null)) await hosts.RunBlockAsync(block);
-        ExtraNetwork.Connect(hosts, "ppp0", "10.0.9", "n1", "n2");
         foreach (var node in (string[])["n1", "n2"])
             await hosts.RunAsync(node, "ip link set ppp0 mtu 1280; PPP_IPPARAM=cluster PPP_IFACE=ppp0 /etc/ppp/ip-up.d/cluster");
         foreach (var block in isPpp[true].Where(static block => block.IsRepeated).Concat(isPpp[false])) await hosts.RunBlockAsync(block);
@@ -58,6 +57,6 @@ public sealed class SerialLinkTests(ITestOutputHelper output)
         await hosts.RunAsync("n1", "mbr resource move web-ip n1");
     }
 
-    private static string[] ReadViews(DocumentationTestHosts hosts) =>
-        [.. hosts.ReadLines("n1", "/var/lib/log").Where(static line => line.Contains("view regular", StringComparison.Ordinal))];
+    private static string[] ReadViews(ManualHosts hosts) =>
+        hosts.Lab.Run("n1", $"{ManualHosts.Log} | grep 'view regular'").Split('\n');
 }

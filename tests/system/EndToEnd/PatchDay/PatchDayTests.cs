@@ -158,17 +158,17 @@ public sealed class PatchDayTests(ITestOutputHelper output)
     public async Task Grouping_unit_follows_the_upgrade_of_its_parts_but_does_not_wait_for_an_unrelated_package()
     {
         using var lab = new DebianLab(output.WriteLine);
-        lab.Run("n1", "echo auto >/etc/postgresql/15/main/start.conf && systemctl daemon-reload");
+        lab.Run("n1", "echo auto | tee /etc/postgresql/*/main/start.conf && systemctl daemon-reload");
         var before = await StartAsync(lab, "  - { name: pg, type: systemd, unit: postgresql, with: data }");
 
-        lab.Run("n1", "apt-get install --reinstall postgresql-15 membership");
+        lab.Run("n1", $"apt-get install --reinstall postgresql-{DebianLab.PostgresVersion} membership");
         await lab.WaitUntilAsync("n1", "pg_isready");
         await AssertUndisturbedAsync(lab, before);
 
         // This package cannot finish unless the cluster starts PostgreSQL meanwhile.
         lab.WriteFile("n1", "/srv/other/DEBIAN/control", "Package: other\nVersion: 1\nArchitecture: all\n");
         lab.WriteFile(
-            "n1", "/srv/other/DEBIAN/postinst", "#!/bin/sh -e\nsystemctl stop postgresql@15-main\nuntil pg_isready; do sleep 1; done\n");
+            "n1", "/srv/other/DEBIAN/postinst", "#!/bin/sh -e\nsystemctl stop 'postgresql@*'\nuntil pg_isready; do sleep 1; done\n");
         lab.Run("n1", "dpkg-deb --build /srv/other && timeout 60 dpkg --install /srv/other.deb");
     }
 

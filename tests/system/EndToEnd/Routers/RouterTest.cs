@@ -128,7 +128,7 @@ public abstract class RouterTest(ITestOutputHelper output) : ClusterTest(output)
     // The end of the PID namespace ends the router's children too.
     private DaemonProcess StartRouter(int host, string program, params string[] arguments)
     {
-        var root = DocumentationTestHosts.LegacyProductsDirectory;
+        var root = DebianPackageSets.Locate("legacy");
         var libraries = string.Join(':', Directory.GetDirectories(Path.Combine(root, "usr", "lib"), "*-linux-gnu"));
         _routers.Add(DaemonProcess.StartProgram(
             "unshare", Cluster.Network.GetNamespaceName(host), null,

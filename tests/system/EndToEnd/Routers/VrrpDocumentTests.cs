@@ -13,11 +13,11 @@ public sealed class VrrpDocumentTests(ITestOutputHelper output)
 
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(60);
 
-    [LegacyProductFact("usr/sbin/keepalived")]
+    [LabFact]
     public async Task Manual_takes_over_from_keepalived_on_a_node_and_removes_vrrp_without_a_restart()
     {
-        using var hosts = new DocumentationTestHosts(["n1", "n2", "router"], output.WriteLine, hasLegacyProducts: true);
-        var blocks = DocumentationTestHosts.ReadCodeBlocks("recipes/vrrp.md");
+        using var hosts = new ManualHosts(["n1", "n2", "router"], output.WriteLine);
+        var blocks = ManualHosts.ReadCodeBlocks("recipes/vrrp.md");
         var (takeOver, handBack, finish) = (blocks[0], blocks[1].Text.Split('\n'), blocks[2]);
         await StartKeepalivedAsync(hosts, "n1", priority: 150);
         await StartKeepalivedAsync(hosts, "n2", priority: 100);
@@ -39,9 +39,9 @@ public sealed class VrrpDocumentTests(ITestOutputHelper output)
         Assert.Equal(before, await ReadHoldAsync(hosts));
     }
 
-    private static Task<string> StartKeepalivedAsync(DocumentationTestHosts hosts, string host, int priority)
+    private static Task<string> StartKeepalivedAsync(ManualHosts hosts, string host, int priority)
     {
-        hosts.WriteFile(host, "/etc/keepalived/keepalived.conf", $$"""
+        hosts.Lab.WriteFile(host, "/etc/keepalived/keepalived.conf", $$"""
             vrrp_instance gw {
                 interface eth0
                 virtual_router_id 51
@@ -55,12 +55,12 @@ public sealed class VrrpDocumentTests(ITestOutputHelper output)
         return hosts.RunAsync(host, "systemctl enable --now keepalived");
     }
 
-    private static Task WaitForOwnerAsync(DocumentationTestHosts hosts, string owner, string other) => Eventually.HoldsAsync(
+    private static Task WaitForOwnerAsync(ManualHosts hosts, string owner, string other) => Eventually.HoldsAsync(
         $"{Address} on {owner} and not on {other}", WaitTimeout,
-        () => hosts.HasAddress(owner, Address) && !hosts.HasAddress(other, Address));
+        () => hosts.Lab.HasAddress(owner, Address) && !hosts.Lab.HasAddress(other, Address));
 
     /// <summary>Returns the number of the running resource's assignment, which changes at each start.</summary>
-    private static async Task<ulong> ReadHoldAsync(DocumentationTestHosts hosts)
+    private static async Task<ulong> ReadHoldAsync(ManualHosts hosts)
     {
         var shown = await hosts.RunAsync("n2", "mbr resource show gw | grep running >&2; mbr resource show gw --json", isRepeated: true);
         return JsonNode.Parse(shown)!["hold"]!.GetValue<ulong>();   // Not null in the output of a command that has succeeded.

@@ -1,6 +1,7 @@
+using Membership.Namespaces;
 using Xunit;
 using Xunit.Abstractions;
-using static Membership.EndToEnd.Setup.SetupHosts;
+using static Membership.EndToEnd.Setup.SetupCommands;
 
 namespace Membership.EndToEnd.Setup;
 
@@ -8,159 +9,165 @@ namespace Membership.EndToEnd.Setup;
 [Trait("Depth", "system")]
 public sealed class JoinTests(ITestOutputHelper output) : IDisposable
 {
-    private readonly SetupHosts _hosts = new(output);
+    private readonly DebianLab _lab = new(output.WriteLine, ["n1", "n2", "n3", "n4", "n5", Witness]);
 
-    public void Dispose() => _hosts.Dispose();
+    public void Dispose() => _lab.Dispose();
 
-    [Fact]
+    [LabFact]
     public async Task Two_invitations_at_once_succeed_on_one_node_and_on_two()
     {
-        await _hosts.InitAsync();
-        foreach (var (secondInviter, host) in new[] { (1, 2), (2, 4) })
+        await _lab.InitAsync();
+        List<LabCommand> commands = [];
+        foreach (var (secondInviter, host) in new[] { ("n1", 2), ("n2", 4) })
         {
-            var (first, second) = (await _hosts.InviteAsync(1), await _hosts.InviteAsync(secondInviter));
-            await Task.WhenAll(_hosts.CompleteJoinAsync(host, first.Token), _hosts.CompleteJoinAsync(host + 1, second.Token));
-            await Task.WhenAll(ExpectExitAsync(first.Command), ExpectExitAsync(second.Command));
+            var (first, second) = (await _lab.InviteAsync("n1"), await _lab.InviteAsync(secondInviter));
+            LabCommand[] round =
+            [
+                _lab.Mbr($"n{host}", "cluster", "join", first.Token), _lab.Mbr($"n{host + 1}", "cluster", "join", second.Token),
+                first.Command, second.Command,
+            ];
+            await Task.WhenAll(round.Select(static command => command.ExpectExitAsync(0, "has joined")));
+            commands.AddRange(round);
         }
 
-        await _hosts.WaitForVotesAsync(5, 5, 5);
-        Assert.Single(Enumerable.Range(1, 5).Select(host => File.ReadAllText(_hosts.FileOf(host))).Distinct());
-        Assert.DoesNotContain(ReadKey(), _hosts.AllOutput, StringComparison.Ordinal);
+        await _lab.WaitForVotesAsync("n5", 5, 5);
+        Assert.Single(_lab.Names.Except([Witness]).Select(_lab.ReadConfiguration).Distinct());
+        Assert.All(
+            commands.Select(static command => command.Log).Concat(_lab.Names.Select(host => _lab.ReadJournal(host))),
+            log => Assert.DoesNotContain(ReadKey(), log, StringComparison.Ordinal));
     }
 
-    [Fact]
+    [LabFact]
     public async Task Join_that_is_killed_at_each_step_continues_with_the_same_token()
     {
-        await _hosts.InitAsync();
-        var (invite, token) = await _hosts.InviteAsync(1);
+        await _lab.InitAsync();
+        var (invite, token) = await _lab.InviteAsync("n1");
 
         // Killed while the cluster adds the node.
-        var join = _hosts.Join(2, token);
-        await WaitForLineAsync(invite, "adding n2");
-        await KillAsync(join);
-        await WaitForLineAsync(invite, "sending the files");
-        await _hosts.WaitForVotesAsync(1, 1, 1);
-        await ExpectExitAsync(_hosts.Join(3, token), 5, "already used");
+        var join = _lab.Join("n2", token);
+        await invite.WaitForLineAsync("adding n2");
+        await join.KillAsync();
+        await invite.WaitForLineAsync("sending the files");
+        await _lab.WaitForVotesAsync("n1", 1, 1);
+        await _lab.Join("n3", token).ExpectExitAsync(5, "already used");
 
         // Killed with all files written. The cluster completes the join without the command.
-        join = _hosts.Join(2, token);
-        await WaitForLineAsync(invite, "to enter the view");
-        await KillAsync(join);
-        await _hosts.WaitForVotesAsync(1, 1, 1);
-        await _hosts.StartAsync(2);
-        await ExpectExitAsync(invite, 0, "needs both nodes");
+        join = _lab.Join("n2", token);
+        await invite.WaitForLineAsync("to enter the view");
+        await join.KillAsync();
+        await _lab.WaitForVotesAsync("n1", 1, 1);
+        _lab.StartDaemon("n2");
+        await invite.ExpectExitAsync(0, "needs both nodes");
 
-        await _hosts.CompleteJoinAsync(2, token);
-        await _hosts.WaitForVotesAsync(2, 2, 2);
-        await ExpectExitAsync(_hosts.Join(2, token), 78, "already belongs");
+        await _lab.CompleteJoinAsync("n2", token);
+        await _lab.WaitForVotesAsync("n2", 2, 2);
+        await _lab.Join("n2", token).ExpectExitAsync(78, "already belongs");
     }
 
-    [Fact]
+    [LabFact]
     public async Task Invitation_that_is_killed_at_each_step_costs_no_quorum_and_can_be_resumed()
     {
-        await _hosts.InitAsync();
+        await _lab.InitAsync();
         foreach (var step in (string[])["waiting on", "adding n2", "sending the files", "to enter the view"])
         {
-            var (invite, token) = await _hosts.InviteAsync(1, "--node", "n2");
-            var join = _hosts.Join(2, token);
-            await WaitForLineAsync(invite, step);
-            await KillAsync(invite);
-            await ExpectExitAsync(join, 75, "does not answer");
-            await _hosts.WaitForVotesAsync(1, 1, 1);
+            var (invite, token) = await _lab.InviteAsync("n1", "--node", "n2");
+            var join = _lab.Join("n2", token);
+            await invite.WaitForLineAsync(step);
+            await invite.KillAsync();
+            await join.ExpectExitAsync(75, "does not answer");
+            await _lab.WaitForVotesAsync("n1", 1, 1);
         }
 
-        await _hosts.StartAsync(2);
-        await _hosts.WaitForAsync(
-            1, ["problem", "list", "--json"], static text => text.Contains("join-unfinished:n2", StringComparison.Ordinal));
-        await ExpectExitAsync(_hosts.Join(2, (await _hosts.InviteAsync(1)).Token), 1, "invite --node n2");
-        await _hosts.InitAsync(3);
-        await ExpectExitAsync(_hosts.Join(2, (await _hosts.InviteAsync(3)).Token), 1, "files of another cluster");
+        _lab.StartDaemon("n2");
+        await _lab.WaitForOutputAsync("n1", "problem list --json", "join-unfinished:n2");
+        await _lab.Join("n2", (await _lab.InviteAsync("n1")).Token).ExpectExitAsync(1, "invite --node n2");
+        await _lab.InitAsync("n3");
+        await _lab.Join("n2", (await _lab.InviteAsync("n3")).Token).ExpectExitAsync(1, "files of another cluster");
 
-        await _hosts.AddAsync(2, "--node", "n2");
-        await _hosts.WaitForVotesAsync(1, 2, 2);
+        await _lab.AddAsync("n2", "--node", "n2");
+        await _lab.WaitForVotesAsync("n1", 2, 2);
     }
 
-    [Fact]
+    [LabFact]
     public async Task Reinstalled_node_returns_to_a_pair_that_has_no_quorum_without_it()
     {
-        await _hosts.InitAsync();
-        await _hosts.AddAsync(2);
-        var before = await File.ReadAllTextAsync(_hosts.FileOf(1));
-        await ExpectExitAsync(_hosts.Mbr(1, "cluster", "invite", "--node", "n2"), 1, "is a running node");
-        await _hosts.CrashAsync(2);
-        Directory.Move(_hosts.PathOf(2, ""), _hosts.PathOf(8, ""));
-        await _hosts.WaitForAsync(1, ["check", "quorum"], static text => text.Contains("n2 is missing", StringComparison.Ordinal));
+        await _lab.InitAsync();
+        await _lab.AddAsync("n2");
+        var before = _lab.ReadConfiguration("n1");
+        await _lab.Mbr("n1", "cluster", "invite", "--node", "n2").ExpectExitAsync(1, "is a running node");
+        _lab.Erase("n2");
+        await _lab.WaitForOutputAsync("n1", "check quorum", "n2 is missing");
 
-        await _hosts.AddAsync(2, "--node", "n2");
+        await _lab.AddAsync("n2", "--node", "n2");
 
-        await _hosts.WaitForVotesAsync(2, 2, 2);
-        Assert.Equal(before, await File.ReadAllTextAsync(_hosts.FileOf(2)));
+        await _lab.WaitForVotesAsync("n2", 2, 2);
+        Assert.Equal(before, _lab.ReadConfiguration("n2"));
     }
 
-    [Fact]
+    [LabFact]
     public async Task Edit_between_unmanage_and_manage_survives_and_reaches_the_next_node()
     {
-        await _hosts.InitAsync();
-        await _hosts.AddAsync(2);
-        foreach (var host in (int[])[1, 2])
+        await _lab.InitAsync();
+        await _lab.AddAsync("n2");
+        foreach (var host in (string[])["n1", "n2"])
         {
-            await ExpectExitAsync(_hosts.Mbr(host, "cluster", "unmanage"), 0, "now unmanaged");
-            await File.AppendAllTextAsync(_hosts.FileOf(host), "# edited by hand\n");
+            await _lab.Mbr(host, "cluster", "unmanage").ExpectExitAsync(0, "now unmanaged");
+            await File.AppendAllTextAsync(_lab.GetPath(host, ConfigurationFile), "# edited by hand\n");
         }
-        await ExpectExitAsync(_hosts.Mbr(1, "cluster", "invite"), 1, "not managed");
-        await ExpectExitAsync(_hosts.Mbr(1, "config", "reload"));
-        foreach (var host in (int[])[1, 2]) await ExpectExitAsync(_hosts.Mbr(host, "cluster", "manage"), 0, "now managed");
+        await _lab.Mbr("n1", "cluster", "invite").ExpectExitAsync(1, "not managed");
+        await _lab.Mbr("n1", "config", "reload").ExpectExitAsync();
+        foreach (var host in (string[])["n1", "n2"]) await _lab.Mbr(host, "cluster", "manage").ExpectExitAsync(0, "now managed");
 
-        await _hosts.AddAsync(3);
+        await _lab.AddAsync("n3");
 
-        Assert.Contains("# edited by hand", await File.ReadAllTextAsync(_hosts.FileOf(3)), StringComparison.Ordinal);
+        Assert.Contains("# edited by hand", _lab.ReadConfiguration("n3"), StringComparison.Ordinal);
     }
 
-    [Fact]
+    [LabFact]
     public async Task Invited_witness_gets_no_secret_and_keeps_a_pair_quorate_after_a_key_rotation()
     {
-        await _hosts.InitAsync();
-        await ExpectExitAsync(_hosts.Mbr(1, "cluster", "invite", "--witness"), 1, "odd number");
-        await _hosts.AddAsync(2);
-        var (interrupted, token) = await _hosts.InviteAsync(1, "--witness");
-        var join = _hosts.Join(SetupHosts.Witness, token);
-        await WaitForLineAsync(interrupted, "waiting for the witness at");
-        await KillAsync(interrupted);
-        await ExpectExitAsync(join, 75);
-        await _hosts.WaitForVotesAsync(1, 2, 2);
+        await _lab.InitAsync();
+        await _lab.Mbr("n1", "cluster", "invite", "--witness").ExpectExitAsync(1, "odd number");
+        await _lab.AddAsync("n2");
+        var (interrupted, token) = await _lab.InviteAsync("n1", "--witness");
+        var join = _lab.Join(Witness, token);
+        await interrupted.WaitForLineAsync("waiting for the witness at");
+        await interrupted.KillAsync();
+        await join.ExpectExitAsync(75);
+        await _lab.WaitForVotesAsync("n1", 2, 2);
 
-        await _hosts.AddAsync(SetupHosts.Witness, "--witness");
+        await _lab.AddAsync(Witness, "--witness");
 
-        await _hosts.WaitForVotesAsync(2, 3, 3);
-        var files = Directory.GetFiles(_hosts.PathOf(SetupHosts.Witness, "etc"));
+        await _lab.WaitForVotesAsync("n2", 3, 3);
+        var files = Directory.GetFiles(_lab.GetPath(Witness, "/etc/membership"));
         Assert.Equal(
             ["witness-cluster-ca.pem", "witness-identity.pem", "witness.yaml"],
             files.Select(Path.GetFileName).Order(StringComparer.Ordinal));
         var (oldKey, newKey) = (ReadKey(), Convert.ToBase64String(System.Security.Cryptography.RandomNumberGenerator.GetBytes(32)));
         Assert.All(files, file => Assert.DoesNotContain(oldKey, File.ReadAllText(file), StringComparison.Ordinal));
 
-        await ExpectExitAsync(ReloadKeys($"1 active {oldKey}\n2 accepted {newKey}\n"));
-        await ExpectExitAsync(ReloadKeys($"2 active {newKey}\n"), 78, "authenticate to the witness");
-        await ExpectExitAsync(ReloadKeys($"1 accepted {oldKey}\n2 active {newKey}\n"));
-        await _hosts.AddAsync(SetupHosts.Witness, "--witness");
-        await ExpectExitAsync(ReloadKeys($"2 active {newKey}\n"));
+        await ReloadKeys($"1 active {oldKey}\n2 accepted {newKey}\n").ExpectExitAsync();
+        await ReloadKeys($"2 active {newKey}\n").ExpectExitAsync(78, "authenticate to the witness");
+        await ReloadKeys($"1 accepted {oldKey}\n2 active {newKey}\n").ExpectExitAsync();
+        await _lab.AddAsync(Witness, "--witness");
+        await ReloadKeys($"2 active {newKey}\n").ExpectExitAsync();
 
-        await _hosts.CrashAsync(1);
-        await _hosts.WaitForVotesAsync(2, 2, 3);
+        _lab.PowerOff("n1");
+        await _lab.WaitForVotesAsync("n2", 2, 3);
 
         // A node that joins later needs no certificate files either.
-        await ExpectExitAsync(_hosts.Mbr(2, "cluster", "invite"), 1, "n1 is absent");
-        await _hosts.StartAsync(1);
-        await _hosts.WaitForVotesAsync(1, 3, 3);
-        await _hosts.AddAsync(3);
-        await _hosts.WaitForVotesAsync(3, 4, 4);
+        await _lab.Mbr("n2", "cluster", "invite").ExpectExitAsync(1, "n1 is absent");
+        _lab.PowerOn("n1");
+        await _lab.WaitForVotesAsync("n1", 3, 3);
+        await _lab.AddAsync("n3");
+        await _lab.WaitForVotesAsync("n3", 4, 4);
     }
 
-    private string ReadKey() => File.ReadAllText(_hosts.PathOf(1, "etc/Web.key")).Trim().Split(' ')[^1];
+    private string ReadKey() => File.ReadAllText(_lab.GetPath("n1", "/etc/membership/Web.key")).Trim().Split(' ')[^1];
 
-    private Namespaces.DaemonProcess ReloadKeys(string keys)
+    private LabCommand ReloadKeys(string keys)
     {
-        foreach (var host in (int[])[1, 2]) File.WriteAllText(_hosts.PathOf(host, "etc/Web.key"), keys);
-        return _hosts.Mbr(1, "config", "reload");
+        foreach (var host in (string[])["n1", "n2"]) File.WriteAllText(_lab.GetPath(host, "/etc/membership/Web.key"), keys);
+        return _lab.Mbr("n1", "config", "reload");
     }
 }

@@ -57,8 +57,19 @@ boot() {
 
 run_host() {
     in_cgroup "$cgroup/host-$1" nsenter --net="/run/netns/lab-$LAB.$1" unshare --mount --uts --ipc --pid --cgroup --fork \
-        "$here/boot.sh" "$lab" "$1" "$root" "${confine[@]}" container=lab /usr/lib/systemd/systemd || echo "$1 ended with code $?"
+        "$here/boot.sh" "$lab" "$1" "${layer:+$layer:}$root" "${confine[@]}" container=lab /usr/lib/systemd/systemd ||
+        echo "$1 ended with code $?"
     with_lock finish_shutdown "$1"
+}
+
+# rescue HOST SCRIPT
+rescue() {
+    local code=0
+    ! is_running "$1" || fail "$1 is running"
+    unshare --net --mount --uts --ipc --pid --cgroup --fork \
+        "$here/boot.sh" "$lab" "$1" "${layer:+$layer:}$root" "${confine[@]}" bash -eo pipefail -c "$2" || code=$?
+    rm -f "$lab/hosts/$1/init"
+    return "$code"
 }
 
 finish_shutdown() {

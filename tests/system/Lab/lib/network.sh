@@ -2,7 +2,7 @@
 # shellcheck disable=SC2154  # lab.sh sets the variables of the lab
 # The switch, the cables, and the configuration of the hosts' network service.
 
-ipv4_prefixes=(10.0.0. 10.0.1.) ipv6_prefixes=(fd00:: fd00:1::)
+ipv6_prefixes=(fd00:: fd00:{1..9}::)
 gateway=254
 
 on_switch() { nsenter --net="/run/netns/lab-$LAB.switch" "$@"; }
@@ -25,7 +25,7 @@ create_switch() {
 create_outsider() {
     local index
     connect "$1" "$2"
-    for index in "${!nics[@]}"; do add_addresses "$1" "eth$index" "$index" "$2"; done
+    for index in "${!nics[@]}"; do add_addresses "$1" "${nics[index]}" "$index" "$2"; done
 }
 
 # add_addresses NAME INTERFACE NETWORK NUMBER
@@ -43,10 +43,10 @@ connect() {
     local index port state
     ip netns add "lab-$LAB.$1"
     for index in "${!nics[@]}"; do
-        port=$1-eth$index state=up
+        port=$1-${nics[index]} state=up
         [[ ! -e $lab/$port.cable ]] || state=$(<"$lab/$port.cable")
         on_switch ip link add "$port" "$state" master "br$index" type veth \
-            peer name "eth$index" address "$(printf '02:00:00:00:%02x:%02x' "$index" "$2")" netns "lab-$LAB.$1"
+            peer name "${nics[index]}" address "$(printf '02:00:00:00:%02x:%02x' "$index" "$2")" netns "lab-$LAB.$1"
     done
 }
 
@@ -86,12 +86,12 @@ silence_path() {
 configure_networkd() {
     local ipv4=${ipv4_prefixes[$2]} ipv6=${ipv6_prefixes[$2]}
     {
-        printf '[Match]\nName=eth%s\n\n[Network]\nIPv6AcceptRA=no\nAddress=%s/24\n' "$2" "$ipv4$3"
+        printf '[Match]\nName=%s\n\n[Network]\nIPv6AcceptRA=no\nAddress=%s/24\n' "${nics[$2]}" "$ipv4$3"
         if ! $is_plain; then
             echo "Address=$ipv6$3/64"
             (($2 > 0)) || printf 'Gateway=%s\n' "$ipv4$gateway" "$ipv6$gateway"
         fi
-    } | install -D -m 644 /dev/stdin "$1/etc/systemd/network/eth$2.network"
+    } | install -D -m 644 /dev/stdin "$1/etc/systemd/network/${nics[$2]}.network"
 }
 
 # configure_NetworkManager DISK NETWORK NUMBER
@@ -99,7 +99,7 @@ configure_NetworkManager() {
     local ipv4=${ipv4_prefixes[$2]}$3/24 ipv6=${ipv6_prefixes[$2]}$3/64
     (($2 > 0)) || ipv4+=,${ipv4_prefixes[0]}$gateway ipv6+=,${ipv6_prefixes[0]}$gateway
     {
-        printf '[connection]\nid=eth%s\ntype=ethernet\ninterface-name=eth%s\n' "$2" "$2"
+        printf '[connection]\nid=%s\ntype=ethernet\ninterface-name=%s\n' "${nics[$2]}" "${nics[$2]}"
         printf '\n[%s]\nmethod=manual\nmay-fail=false\naddress1=%s\n' ipv4 "$ipv4" ipv6 "$ipv6"
-    } | install -D -m 600 /dev/stdin "$1/etc/NetworkManager/system-connections/eth$2.nmconnection"
+    } | install -D -m 600 /dev/stdin "$1/etc/NetworkManager/system-connections/${nics[$2]}.nmconnection"
 }

@@ -1,15 +1,14 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
-using Membership.Manual;
 
-namespace Membership.Cli.Tests.Docs;
+namespace Membership.Manual;
 
 /// <summary>A shell command from a page of the manual.</summary>
 /// <param name="Line">The one-based line number in the page.</param>
 /// <param name="Machines">The hosts on which the command is run.</param>
 /// <param name="Text">The command line, without its trailing comment.</param>
 /// <param name="ExitCodes">The accepted exit codes.</param>
-internal sealed record DocumentCommand(int Line, IReadOnlyList<string> Machines, string Text, IReadOnlyList<int> ExitCodes)
+internal sealed record ManualCommand(int Line, IReadOnlyList<string> Machines, string Text, IReadOnlyList<int> ExitCodes)
 {
     /// <summary>
     /// The expected output, taken from the text block after the command, or null if there is none. Numbers that vary between runs are not
@@ -29,12 +28,12 @@ internal sealed record DocumentCommand(int Line, IReadOnlyList<string> Machines,
 /// An sh block names its hosts in its first line, and has one command per line. A trailing "# exits N" gives a non-zero exit code. A text
 /// block is the expected output of the preceding command.
 /// </remarks>
-internal static partial class MarkdownCommands
+internal static partial class ManualCommands
 {
     /// <summary>Returns all commands in order. Throws if a code block is not text or yaml, and does not say where it is typed.</summary>
-    public static IReadOnlyList<DocumentCommand> Read(string document)
+    public static IReadOnlyList<ManualCommand> Read(string document)
     {
-        var commands = new List<DocumentCommand>();
+        var commands = new List<ManualCommand>();
         var followsTypedBlock = false;
         foreach (var block in ManualPage.Parse(document))
         {
@@ -52,16 +51,16 @@ internal static partial class MarkdownCommands
     }
 
     /// <summary>Returns all commands, grouped by the title of their second-level section.</summary>
-    public static ILookup<string, DocumentCommand> ReadBySection(string document)
+    public static ILookup<string, ManualCommand> ReadBySection(string document)
     {
         var blocks = ManualPage.Parse(document);
         return Read(document).ToLookup(command => blocks.Last(block => block.Line <= command.Line).Section);
     }
 
-    private static IEnumerable<DocumentCommand> ReadCommands(ManualBlock block) =>
+    private static IEnumerable<ManualCommand> ReadCommands(ManualBlock block) =>
         from line in block.Text.Split('\n').Index()
         where line.Item.Trim().Length > 0
-        select new DocumentCommand(block.Line + line.Index, block.Hosts, CommentRegex().Replace(line.Item, ""), ParseExitCodes(line.Item));
+        select new ManualCommand(block.Line + line.Index, block.Hosts, CommentRegex().Replace(line.Item, ""), ParseExitCodes(line.Item));
 
     private static List<int> ParseExitCodes(string line)
     {

@@ -1,1 +1,0 @@
-"""The parts of scripts/compare-typed-commands.py."""
