@@ -25,7 +25,9 @@ usage: ./test.sh [STAGE...]                 one build, the linters and the quick
        ./test.sh deep [next | PART...]      long searches with fresh seeds
 
 "next" runs the part whose last pass is oldest according to $record_file. Without "next" or a part, the tier runs for hours.
-"./test.sh TIER --help" describes the stages or parts of a tier.
+"./test.sh TIER --help" describes the stages or parts of a tier. Options of "system" and "deep", before the parts:
+  --programs FOLDER    build nothing, and test the programs in this folder, such as .build/native. Such runs can overlap.
+  --resume             leave out the xunit tests that passed in the part's last, failed run
 
 END
     printf '%s\n' "stages: ${gate_stages[*]} fuzz" "daemons: ${daemons_stages[*]}" "system: ${system_parts[*]}" "deep: ${deep_parts[*]}" |
@@ -73,13 +75,15 @@ case ${1:-} in
         check_names stage "${daemons_stages[*]}" "${@:2}"
         run_daemons "${@:2}"
         ;;
-    system)
-        [[ ${*:2} == next ]] || check_names part "${system_parts[*]}" "${@:2}"
-        run_slow_tier system "${@:2}"
-        ;;
-    deep)
-        [[ ${*:2} == next ]] || check_names part "${deep_parts[*]}" "${@:2}"
-        run_slow_tier deep "${@:2}"
+    system | deep)
+        tier=$1 known="$1_parts[*]"
+        shift
+        while [[ ${1:-} == --resume || ${1:-} == --programs ]]; do
+            if [[ $1 == --resume ]]; then is_resumed=true; else use_programs "${2:-}" && shift; fi
+            shift
+        done
+        [[ $* == next ]] || check_names part "${!known}" "$@"
+        run_slow_tier "$tier" "$@"
         ;;
     *)
         check_names stage "${gate_stages[*]} fuzz" "$@"

@@ -1,6 +1,8 @@
 #!/usr/bin/env bash
 # Builds every package of a release: deb, rpm, the tarball, the NuGet packages and the Python wheel, with SHA256SUMS.
-#   packaging/release.sh [--sign KEY] [FOLDER]      into .build/release, which is replaced, or into a folder that is new or empty
+#   packaging/release.sh [--despite-stale-tests] [--sign KEY] [FOLDER]
+# The default folder, .build/release, is replaced. Any other must be new or empty.
+# Without --despite-stale-tests, it refuses while a part of the slow test tiers has not passed since the previous release.
 # With --sign, its subfolder "apt" is a repository that is signed with that key of your GnuPG keyring, which needs dpkg-dev and gnupg.
 # Needs what packaging/debian/build.sh needs, and the Debian packages rpm, python3-pip and python3-wheel.
 set -euo pipefail
@@ -11,12 +13,32 @@ export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 
 fail() { echo "release.sh: $2" >&2; exit "$1"; }
 
-key=''
+previous_release=2027-01-04T12:17:43Z    # when 0.2.0 was committed
+
+list_stale_tests() (
+    cd "$root"
+    source tests/tiers/record.sh
+    source tests/tiers/deep.sh
+    source tests/system/parts.sh
+    list_stale_parts "$previous_release" deep "${deep_parts[@]}"
+    list_stale_parts "$previous_release" system "${system_parts[@]}"
+)
+
+key='' accepts_stale=false
+if [[ ${1:-} == --despite-stale-tests ]]; then
+    accepts_stale=true
+    shift
+fi
 if [[ ${1:-} == --sign && -n ${2:-} ]]; then
     key=$2
     shift 2
 fi
-[[ $# -le 1 && ${1:-} != -* ]] || fail 64 "usage: release.sh [--sign KEY] [FOLDER]"
+[[ $# -le 1 && ${1:-} != -* ]] || fail 64 "usage: release.sh [--despite-stale-tests] [--sign KEY] [FOLDER]"
+stale=$(list_stale_tests)
+if [[ -n $stale ]]; then
+    printf 'These parts have no recorded pass since the previous release:\n%s\n' "$stale" >&2
+    $accepts_stale || fail 1 "run each with ./test.sh TIER PART, or go on with --despite-stale-tests"
+fi
 out=$(realpath -m "${1:-$root/.build/release}")
 [[ $# == 0 || ! -e $out || (-d $out && -z $(ls -A "$out")) ]] || fail 73 "$out is not an empty folder"
 command -v rpmbuild >/dev/null || fail 69 "rpmbuild is missing (apt install rpm)"

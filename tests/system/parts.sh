@@ -1,4 +1,5 @@
 # shellcheck shell=bash
+# shellcheck disable=SC2154  # tests/tiers sets "programs" and "results"
 # shellcheck disable=SC2034  # tests/tiers reads "system_parts" and "hang_limit"
 # The parts of "./test.sh system": slow tests with real daemons, network namespaces, systemd, a browser and the Debian package.
 # tests/tiers/slow.sh runs them. Each part is a stage that takes at most 20 minutes on two cores, not counting the compilation of the
@@ -231,16 +232,15 @@ system_alerts() {
 
 # Real services through the faults and operations that MEMBERSHIP_TEST_SEED draws, for MEMBERSHIP_FAULT_MINUTES. See
 # tests/system/EndToEnd/Generative/README.md.
-system_generative() { prepare_generative && run_generative .build/native; }
+system_generative() { prepare_generative && run_generative "${programs:-$PWD/.build/native}"; }
 
-prepare_generative() { tests/system/Lab/image.sh >/dev/null && packaging/debian/build.sh --programs; }
+prepare_generative() { tests/system/Lab/image.sh >/dev/null && { [[ -n $programs ]] || packaging/debian/build.sh --programs; }; }
 
 # run_generative PROGRAM_FOLDER
 # The programs are the native ones, because a daemon that compiles its code as it starts can outlast the grace on a busy host.
 run_generative() {
-    echo "the steps appear in .build/generative.steps"
-    : >.build/generative.steps
-    MEMBERSHIP_PROGRESS=$PWD/.build/generative.steps MBR=$PWD/.build/native/mbr/mbr MEMBERSHIPD=$PWD/$1/membershipd/membershipd \
+    echo "the steps appear in $results/generative.steps"
+    MEMBERSHIP_PROGRESS=$results/generative.steps MBR=$1/mbr/mbr MEMBERSHIPD=$1/membershipd/membershipd \
         run_system_part generative '^tests/system/EndToEnd/'
 }
 
@@ -251,8 +251,8 @@ system_generative-mutant() {
     git ls-files -z -- src ':(glob)*' | xargs -0 cp --parents -t "$tree"
     patch -s -p1 -d "$tree" <tests/system/EndToEnd/Generative/kill-at-lease-end.patch || return 1
     dotnet build "$tree/src/Failover/Keeper" -c Release -o "$tree/programs/membership-keeper" -p:RunAnalyzers=false -v quiet || return 1
-    ln -s "$PWD"/.build/native/{mbr,membershipd} "$tree/programs" || return 1
-    run_generative "$tree/programs" >"$tree/log" 2>&1
+    ln -s "${programs:-$PWD/.build/native}"/{mbr,membershipd} "$tree/programs" || return 1
+    run_generative "$PWD/$tree/programs" >"$tree/log" 2>&1
     if grep -m 1 'failed in round.* without a cause' "$tree/log"; then
         echo "1 passed, 0 failed, 0 skipped"
     else
@@ -382,7 +382,7 @@ check_release() (
     GNUPGHOME=$(mktemp -d) && export GNUPGHOME || exit 1
     trap 'gpgconf --kill all; rm -rf "$GNUPGHOME"' EXIT
     gpg --batch --quiet --passphrase '' --quick-generate-key 'Test key' ed25519 sign 1d || exit 1
-    packaging/release.sh --sign 'Test key' && tests/system/Packages/apt-upgrade.sh .build/release/apt 4b542a6b || exit 1
+    packaging/release.sh --despite-stale-tests --sign 'Test key' && tests/system/Packages/apt-upgrade.sh .build/release/apt 4b542a6b || exit 1
     cd .build/release && sha256sum --check --strict --quiet SHA256SUMS || exit 1
     diff <(cut -c 67- SHA256SUMS | sed -E 's/[-_.][0-9].*\.(deb|rpm|gz|nupkg|whl)$/ \1/' | LC_ALL=C sort) - <<END
 Membership.AspNetCore nupkg

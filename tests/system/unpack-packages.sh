@@ -23,6 +23,8 @@ unpack() {
     local to=$base/$1 work=$base/$1.partial packages archive folder
     [[ ! -e $to/packages || $(<"$to/packages") != "${sets[$1]}" ]] || return 0
     read -ra packages <<<"${sets[$1]//$'\n'/ }"
+    # Ubuntu has split this package.
+    ! grep -qx ID=ubuntu /etc/os-release || packages=("${packages[@]/%resource-agents/resource-agents-extra}")
     rm -rf "$to" "$work"
     mkdir -p "$work/archives/partial"
     # Nothing outside $work is written, so another apt-get may run at the same time.

@@ -1,4 +1,5 @@
 # shellcheck shell=bash
+# shellcheck disable=SC2154  # slow.sh sets "programs"
 # Builds what the tests run, and unpacks their third-party tools into .build. Nothing here changes the system.
 
 build_solution() {
@@ -13,9 +14,10 @@ build_for_daemons() {
         scripts/launch.sh --build-only
 }
 
-# Builds, and meanwhile unpacks the tools. Returns false if the build failed.
+# Builds, unless the caller has named the programs, and meanwhile unpacks the tools. Returns false if the build failed.
 prepare_daemon_tests() {
     local code
+    [[ -z $programs ]] || { unpack_tools; return; }
     run_stage tools uncounted unpack_tools >/dev/null &
     show_stage build uncounted build_for_daemons
     code=$?

@@ -4,6 +4,7 @@
 
 hang_limit=6min    # a project that finishes no test for this long is stopped and has failed
 projects_at_once=1
+passes=''          # a folder with the tests of this part that have passed, and are not run again
 
 # list_projects PATTERN [DEPTH]: the test projects whose path matches, optionally only those that contain tests of this depth.
 list_projects() {
@@ -29,19 +30,32 @@ run_projects() (
     add_up "${summaries[@]}"
 )
 
+# list_passed TRX: prints the method of each passed test, unless another case of that method has not passed.
+list_passed() {
+    sed -n 's/.*<UnitTestResult .* testName="\([^"(]*\).* outcome="\([A-Za-z]*\)".*/\1 \2/p' "$1" |
+        awk '$2 == "Passed" { names[NR] = $1; next } { bad[$1] } END { for (row in names) if (!(names[row] in bad)) print names[row] }'
+}
+
 # run_project FILTER PROJECT: run in a shell of its own, whose processor time is then that of the project.
 run_project() {
-    local name trx code total executed ok failed times started=$SECONDS
+    local name trx code total executed ok failed times started=$SECONDS filter=$1 memory=/dev/null earlier=0
     name=$(basename "$2" .csproj)
     trx=$results/$name.trx
     rm -f "$trx"
-    dotnet test "$(dirname "$2")/bin/Release/net10.0/$name.dll" --filter "$1" --logger "trx;LogFileName=$trx" \
+    [[ -z $passes ]] || memory=$passes/$name.$(cksum <<<"$1" | cut -d ' ' -f 1)
+    if [[ -s $memory ]]; then
+        earlier=$(wc -l <"$memory")
+        filter="($1)$(sort -u "$memory" | sed 's/^/\&FullyQualifiedName!=/' | tr -d '\n')"
+    fi
+    dotnet test "$(dirname "$2")/bin/Release/net10.0/$name.dll" --filter "$filter" --logger "trx;LogFileName=$trx" \
         --logger 'console;verbosity=minimal' --results-directory "$results" --blame-hang --blame-hang-timeout "$hang_limit" \
         --blame-hang-dump-type mini >"$results/$name.log" 2>&1
     code=$?
     read -ra times <"/proc/$BASHPID/stat"
     read -r total executed ok < <(sed -n 's/.*<Counters total="\([0-9]*\)" executed="\([0-9]*\)" passed="\([0-9]*\)".*/\1 \2 \3/p' "$trx")
+    list_passed "$trx" >>"$memory"
     failed=$((executed - ok))
+    ((ok += earlier, executed += earlier, total += earlier))
     if ((code != 0 || failed > 0 || total == 0)); then
         cat "$results/$name.log"
         ((total > 0)) || echo "FAILED $name: no test ran"

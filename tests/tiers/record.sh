@@ -20,7 +20,8 @@ describe_commit() {
 }
 
 # record_pass TIER PART COMMIT SECONDS PASSED SKIPPED
-record_pass() {
+record_pass() (
+    exec 9>.build/record.lock && flock 9 || exit
     {
         grep '^#' "$record_file"
         {
@@ -28,4 +29,14 @@ record_pass() {
             printf '%-7s %-21s %s  %-9s %7d %7d %7d\n' "$1" "$2" "$(date -u +%FT%TZ)" "$3" $((($4 + 59) / 60)) "$5" "$6"
         } | LC_ALL=C sort
     } >"$record_file.new" && mv "$record_file.new" "$record_file"
+)
+
+# list_stale_parts TIME TIER PART...: prints the parts without a pass since that time, which has the record's format.
+list_stale_parts() {
+    local part
+    for part in "${@:3}"; do
+        awk -v since="$1" -v tier="$2" -v part="$part" '
+            $1 == tier && $2 == part { time = $3 }
+            END { if (time < since) print tier, part, time ? time : "never" }' "$record_file"
+    done
 }

@@ -52,6 +52,35 @@ part_without_a_summary_has_failed() { echo 'no totals' >first && ! run first && 
 
 part_that_skips_everything_has_failed() { echo '0 passed, 0 failed, 4 skipped' >first && ! run first && [[ -z $(recorded) ]]; }
 
+resumed_part_runs_only_the_tests_that_have_not_passed_and_is_marked() (
+    source "$here/stages.sh"
+    source "$here/record.sh"
+    source "$here/slow.sh"
+    source "$here/projects.sh"
+    # shellcheck disable=SC2329,SC2317  # called by name
+    {
+        prepare_sample() { :; }
+        describe_gaps() { :; }
+        sample_first() { run_projects Depth=x Fake.csproj; }
+        dotnet() { echo "$4" >.build/filter && cp .build/trx "$results/Fake.trx"; }
+    }
+    row() { echo "<UnitTestResult id=\"1\" testName=\"$1\" outcome=\"$2\" />"; }
+    mkdir .build
+    { row A.One Passed && row 'A.Two(x: 1)' Passed && row 'A.Two(x: 2)' Failed; } >.build/trx
+    echo '<Counters total="3" executed="3" passed="2" />' >>.build/trx
+    ! (run_slow_tier sample first >output) || return
+    { row 'A.Two(x: 1)' Passed && row 'A.Two(x: 2)' Passed && echo '<Counters total="2" executed="2" passed="2" />'; } >.build/trx
+    is_resumed=true run_slow_tier sample first >output && [[ $(<.build/filter) == '(Depth=x)&FullyQualifiedName!=A.One' ]] &&
+        [[ $(field_of first 4) == *'~' && $(field_of first 6) == 3 ]]
+)
+
+stale_parts_are_those_without_a_recent_pass() (
+    source "$here/record.sh"
+    printf '%s\n' 'sample first 2020-03-01T00:00:00Z a' 'sample second 2020-01-01T00:00:00Z b' >>tests/last-passed.txt
+    list_stale_parts 2020-02-01T00:00:00Z sample first second third >output
+    [[ $(<output) == $'sample second 2020-01-01T00:00:00Z\nsample third never' ]]
+)
+
 help_prints_the_comment_above_each_part_and_fails_without_one() (
     source "$here/help.sh"
     printf '%s\n' '# Not this.' '' '# One' '# two.' 'sample_a-1() {' '}' '# Shared.' 'sample_share() { :; }' 'sample_bare() { :; }' >parts
@@ -68,7 +97,8 @@ passed=0 failed=0
 for test in next_runs_each_part_that_never_passed next_runs_the_oldest_part_and_replaces_only_its_line uncommitted_changes_are_marked \
     failed_part_is_not_recorded_and_the_others_still_run part_that_exits_with_an_error_has_failed part_without_a_summary_has_failed \
     part_that_skips_everything_has_failed help_prints_the_comment_above_each_part_and_fails_without_one \
-    every_real_part_has_a_description; do
+    every_real_part_has_a_description resumed_part_runs_only_the_tests_that_have_not_passed_and_is_marked \
+    stale_parts_are_those_without_a_recent_pass; do
     mkdir -p "$scratch/$test/tests" && cd "$scratch/$test" || exit 73
     echo '# header' >tests/last-passed.txt
     printf '%s\n' .build output >.gitignore

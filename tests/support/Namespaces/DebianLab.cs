@@ -29,6 +29,7 @@ public sealed class DebianLab : IDisposable
 
     private static readonly string Script = Path.Join(ExecutablesUnderTest.RepositoryRoot, "tests/system/Lab/lab.sh");
     private static readonly TimeSpan CommandTimeout = TimeSpan.FromMinutes(6), StateTimeout = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(300);   // Each attempt starts a dozen processes.
 
     private static int _count;
 
@@ -52,6 +53,9 @@ public sealed class DebianLab : IDisposable
         string[] programs = options.Contains("--root") ? [] : ["--programs", Programs, "--checkout", Checkout];
         Control(["up", "--owner", $"{Environment.ProcessId}", "--hosts", string.Join(' ', Names), .. programs, .. options]);
     }
+
+    /// <summary>The options for hosts with a single address, on which <c>mbr cluster</c> needs no <c>--address</c>.</summary>
+    public static string[] OneAddress => ["--subnets", "eth0=10.0.0."];
 
     /// <summary>The major version of the hosts' PostgreSQL.</summary>
     public static string PostgresVersion => Environment.GetEnvironmentVariable("MEMBERSHIP_LAB_DEBIAN") == "12" ? "15" : "17";
@@ -117,11 +121,16 @@ public sealed class DebianLab : IDisposable
     }
 
     /// <summary>Repeats a shell script until it succeeds, by default for two minutes.</summary>
-    public Task WaitUntilAsync(string host, string script, TimeSpan? limit = null)
+    /// <returns>Its output.</returns>
+    public async Task<string> WaitUntilAsync(string host, string script, TimeSpan? limit = null)
     {
-        (int Code, string Output, string Error) last = default;
-        return Eventually.HoldsAsync(
-            $"{host}# {script}", limit ?? StateTimeout, () => (last = Execute(host, script)).Code == 0, () => last.Output + last.Error);
+        (int Code, string Output, string Error) last = (0, "", "");
+        await Eventually.HoldsAsync($"{host}# {script}", limit ?? StateTimeout, async () =>
+        {
+            if (last.Code != 0) await Task.Delay(RetryInterval);
+            return (last = Execute(host, script)).Code == 0;
+        }, () => last.Output + last.Error);
+        return Check($"{host}# {script}", last);
     }
 
     public Task WaitUntilRunningAsync(string resource, string host, TimeSpan? limit = null) => WaitUntilAsync(

@@ -21,7 +21,8 @@ internal sealed partial class ManualHosts(IReadOnlyList<string> names, Action<st
 
     private (string Host, string Token)? _invitation;
 
-    public DebianLab Lab { get; } = new(output, names, options);
+    /// <summary>The hosts. As the manual assumes, each has one address, unless the options name other subnets.</summary>
+    public DebianLab Lab { get; } = new(output, names, [.. DebianLab.OneAddress, .. options]);
 
     /// <summary>
     /// Returns the code blocks of a page that name their hosts or their file, in order. A block with both a file and a host is an edit of
@@ -66,15 +67,8 @@ internal sealed partial class ManualHosts(IReadOnlyList<string> names, Action<st
 
     /// <summary>Runs a shell script on a host and returns its output. The test fails if any line of the script fails.</summary>
     /// <param name="isRepeated">True to repeat the script until it succeeds.</param>
-    public async Task<string> RunAsync(string host, string script, bool isRepeated = false)
-    {
-        (int Code, string Output, string Error) last = (0, "", "");
-        await Eventually.HoldsAsync(
-            $"{host}# {script}", isRepeated ? RetryTimeout : TimeSpan.Zero, () => (last = Lab.Execute(host, $"set -u\n{script}")).Code == 0,
-            () => $"exit code {last.Code}\n{last.Output}{last.Error}");
-        output($"{DateTime.UtcNow:HH:mm:ss.ff} {host}# {script.Trim()}\n{last.Output}{last.Error}");
-        return last.Output;
-    }
+    public Task<string> RunAsync(string host, string script, bool isRepeated = false) =>
+        isRepeated ? Lab.WaitUntilAsync(host, script, RetryTimeout) : Task.FromResult(Lab.Run(host, script));
 
     /// <summary>Creates the managed cluster <c>web</c> without resources, as docs/guide/first-cluster.md does.</summary>
     public async Task CreateClusterAsync(params string[] nodes)

@@ -19,8 +19,9 @@ public sealed partial class MovingTests(ITestOutputHelper output)
         name=$(basename "$0")
         now() { cut -d' ' -f1 /proc/uptime; }
         case "$1" in
-            start) setsid sleep 10000 >/dev/null 2>&1 </dev/null & echo $! >/run/$name.pid; echo "start $(now)" >>/var/lib/$name ;;
-            stop) [ -e /run/$name.pid ] || exit 0; kill "$(cat /run/$name.pid)"; rm /run/$name.pid; echo "stop $(now)" >>/var/lib/$name ;;
+            start) setsid sleep 10000 >/dev/null 2>&1 </dev/null & echo $! >/run/$name.pid; echo "start $(now)" >>/var/lib/$name.runs ;;
+            stop) [ -e /run/$name.pid ] || exit 0; kill "$(cat /run/$name.pid)"; rm /run/$name.pid
+                echo "stop $(now)" >>/var/lib/$name.runs ;;
             status) if [ -e /run/$name.pid ]; then echo "$name is running"; else echo "$name is stopped"; fi ;;
         esac
 
@@ -168,13 +169,13 @@ public sealed partial class MovingTests(ITestOutputHelper output)
         var now = File.ReadAllText("/proc/uptime").Split(' ')[0];
         string[] ran = [.. services.Where(service => IsRunning(pair, service, machine))];
         pair.Lab.PowerOff(machine);
-        foreach (var service in ran) pair.Lab.Rescue(machine, $"echo stop {now} >>/var/lib/{service}");
+        foreach (var service in ran) pair.Lab.Rescue(machine, $"echo stop {now} >>/var/lib/{service}.runs");
     }
 
     /// <summary>Asserts from the start and stop logs that a service never ran on two hosts at once.</summary>
     private static void AssertSingleOwner(ManualHosts pair, string service, params string[] machines)
     {
-        var runs = machines.SelectMany(machine => pair.Lab.ReadLines(machine, $"/var/lib/{service}").Chunk(2).Select(run => (
+        var runs = machines.SelectMany(machine => pair.Lab.ReadLines(machine, $"/var/lib/{service}.runs").Chunk(2).Select(run => (
             Machine: machine, From: At(run[0]), To: run.Length > 1 ? At(run[1]) : double.MaxValue)))
             .OrderBy(static run => run.From)
             .ToList();

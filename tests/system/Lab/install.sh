@@ -38,5 +38,5 @@ dpkg --install membership.deb
 services=(nginx mariadb postgresql pgbouncer keepalived heartbeat logd apache2 apache-htcacheclean slapd named redis-server rsync conntrackd
     corosync pacemaker dlm sbd podman{,-auto-update,-clean-transient,-restart} netavark-{dhcp-proxy,firewalld-reload})
 for service in "${services[@]}"; do rm -f /etc/systemd/system/*.{wants,requires}/"$service".{service,socket}; done
-rm -f /etc/rc?.d/S*
+for link in /etc/rc?.d/S*; do mv "$link" "${link/.d\/S/.d/K}"; done
 echo manual | tee /etc/postgresql/*/main/start.conf

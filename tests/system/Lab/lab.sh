@@ -4,7 +4,7 @@
 #   lab.sh up [OPTION...]             create the lab and boot its hosts
 #       --hosts 2|3|4|'NAME...'       default: 3, named n1, n2 and n3
 #       --network SERVICE             networkd (default) or NetworkManager
-#       --subnets 'NIC=PREFIX...'     default: eth0=10.0.0. eth1=10.0.1.
+#       --subnets 'NIC=PREFIX...'     these IPv4 networks only, as in eth0=10.0.0.
 #       --release COMMIT              install an earlier release, which is built if necessary
 #       --checkout FOLDER             the source of the units and maintainer scripts; default: this repository
 #       --programs FOLDER             default: .build/current of the checkout
@@ -66,13 +66,13 @@ source "$here/../Upgrade/builds.sh"
 
 up() {
     local names=3 network=networkd checkout=$repository programs='' subnets='eth0=10.0.0. eth1=10.0.1.' release='' host
-    root='' layer='' owner=''
+    root='' layer='' owner='' has_ipv6=true
     while (($#)); do
         (($# > 1)) || usage
         case $1 in
             --hosts) names=$2 ;;
             --network) network=$2 ;;
-            --subnets) subnets=$2 ;;
+            --subnets) subnets=$2 has_ipv6=false ;;
             --release) release=$2 ;;
             --layer) layer=$(realpath -e "$2") ;;
             --checkout) checkout=$(realpath -e "$2") ;;
@@ -88,7 +88,7 @@ up() {
     [[ ! -e $lab ]] || fail "the lab \"$LAB\" exists already. Remove it with \"lab.sh down\", or set LAB to another name."
     read -ra hosts <<<"$names"
     if [[ -n $root ]]; then
-        is_plain=true subnets=eth0=10.0.0.
+        is_plain=true subnets=eth0=10.0.0. has_ipv6=false
     else
         is_plain=false programs=${programs:-$checkout/.build/current}
         [[ -z $release ]] || programs=$(cd "$repository" && find_build "$release") || fail "cannot build commit $release"
@@ -102,7 +102,7 @@ up() {
     install -d -m 700 "${lab%/*}"
     mkdir -p "$lab/shared" "$cgroup/background"
     ln -s "$cgroup" "$lab/cgroup"
-    declare -p hosts nics ipv4_prefixes root layer owner is_plain cgroup >"$lab/settings"
+    declare -p hosts nics ipv4_prefixes has_ipv6 root layer owner is_plain cgroup >"$lab/settings"
     trap down EXIT
     if [[ -n $release ]]; then
         checkout=$lab/release

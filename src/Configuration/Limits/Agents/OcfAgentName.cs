@@ -22,7 +22,7 @@ public sealed record OcfAgentName
     /// <summary>How an operator gets the agent onto a node, as a sentence.</summary>
     public string InstallationAdvice => Provider switch
     {
-        "heartbeat" => "Check the name with mbr resource agents, or run: apt install resource-agents",
+        "heartbeat" => "Check the name with mbr resource agents, or run: apt install resource-agents (on Ubuntu: resource-agents-extra)",
         "pacemaker" => "Check the name with mbr resource agents, or run: apt install --no-install-recommends pacemaker-resource-agents",
         _ => "Check the name with mbr resource agents, or copy the agent to each node.",
     };

@@ -13,9 +13,14 @@ internal static class FirewalldReversePath
     private const int TableAttribute = 1, ChainAttribute = 2, ExpressionsAttribute = 4;
     private const int ExpressionName = 1, ExpressionData = 2, FibFlags = 3, InputInterfaceFlag = 8;
     private const byte InetFamily = 1;
+    private const string Forwarding = "/proc/sys/net/ipv6/conf/all/forwarding";
 
-    /// <summary>Returns false also if the rules cannot be read.</summary>
-    public static bool IsStrict()
+    /// <summary>Returns false also if the rules cannot be read. The mode strict-forward affects only a router.</summary>
+    public static bool IsStrict() => HasStrictLookup("filter_PREROUTING\0"u8) || (HasStrictLookup("filter_FORWARD\0"u8) && IsRouter());
+
+    private static bool IsRouter() => File.Exists(Forwarding) && File.ReadAllText(Forwarding).Trim() != "0";
+
+    private static bool HasStrictLookup(ReadOnlySpan<byte> chain)
     {
         var isStrict = false;
         using var kernel = new Netlink(Netlink.NetfilterProtocol);
@@ -24,7 +29,7 @@ internal static class FirewalldReversePath
             Netlink.BuildMessage(
                 GetRule, Netlink.RequestFlag | Netlink.DumpFlag, [InetFamily, 0, 0, 0],
                 Netlink.BuildAttribute(TableAttribute, "firewalld\0"u8.ToArray()),
-                Netlink.BuildAttribute(ChainAttribute, "filter_PREROUTING\0"u8.ToArray())));
+                Netlink.BuildAttribute(ChainAttribute, chain.ToArray())));
         return isStrict;
     }
 

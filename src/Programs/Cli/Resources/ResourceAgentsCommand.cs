@@ -49,7 +49,9 @@ internal static class ResourceAgentsCommand
             host.Out.WriteLine(JsonText.Format(
                 new AgentListJson(agents.Select(each => AgentSummaryJson.From(each.First, root, each.Second)))));
         else if (agents.Count == 0)
-            host.Out.WriteLine($"No OCF agents are installed in {Printable.Escape(root, 200)}. Run: apt install resource-agents");
+            host.Out.WriteLine(
+                $"No OCF agents are installed in {Printable.Escape(root, 200)}. "
+                + "Run: apt install resource-agents (on Ubuntu: resource-agents-extra)");
         else ResourceAgentFormatter.DrawList(agents, host.Terminal).WriteTo(host.Out);
     }
 

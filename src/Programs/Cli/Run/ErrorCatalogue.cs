@@ -105,7 +105,7 @@ internal static partial class ErrorCatalogue
     public static readonly ErrorEntry NoSuchAgent = new("MB1019", ExitCode.NotFound,
         "no single OCF agent in {root} is named {agent}{hint}",
         "an agent is named PROVIDER:NAME after its file in resource.d; the provider can be omitted if the name is unique",
-        "see mbr resource agents; to install the standard agents, run apt install resource-agents");
+        "see mbr resource agents; to install the standard agents, run apt install resource-agents (on Ubuntu: resource-agents-extra)");
 
     public static readonly ErrorEntry AgentUnusable = new("MB1020", ExitCode.BadData,
         "{agent} {detail}",

@@ -43,8 +43,8 @@ public sealed class NodeImageTests(ITestOutputHelper output)
     private static void InstallImage(DebianLab lab)
     {
         var (code, _, error) = ExternalCommand.Execute(
-            "mmdebstrap", TimeSpan.FromMinutes(10), "--variant=apt", "--dpkgopt=force-unsafe-io", "--skip=cleanup/apt",
-            $"--customize-hook={Download}", "trixie", Path.Join(lab.SharedDirectory, "base.tar"), "--skip=output/mknod");
+            "mmdebstrap", TimeSpan.FromMinutes(10), "--variant=apt", "--dpkgopt=force-unsafe-io", "--skip=cleanup/apt,output/dev",
+            $"--customize-hook={Download}", "trixie", Path.Join(lab.SharedDirectory, "base.tar"));
         Assert.True(code == 0, error);
         var recipe = lab.Share(Path.Join(ExecutablesUnderTest.RepositoryRoot, "packaging/container/Containerfile"), "Containerfile");
         foreach (var host in lab.Names)

@@ -1,6 +1,8 @@
+using Membership.Namespaces;
 using Membership.Tests;
 using Xunit;
 using Xunit.Abstractions;
+using Xunit.Sdk;
 using static Membership.EndToEnd.Databases.PostgresCluster;
 
 namespace Membership.EndToEnd.Databases;
@@ -32,7 +34,7 @@ public sealed class PostgresTests(ITestOutputHelper output)
                 await cluster.WaitForWritesAsync();
                 await cluster.WaitForSyncAsync();
             }
-            catch (TimeoutException)
+            catch (Exception e) when (e is TimeoutException or CommandFailedException or XunitException)
             {
                 await cluster.ShowStatusAsync();
                 throw;

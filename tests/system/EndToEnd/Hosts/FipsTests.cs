@@ -20,7 +20,7 @@ public sealed class FipsTests(ITestOutputHelper output)
     [LabFact]
     public async Task Cluster_is_created_and_gets_a_node_a_witness_and_a_new_key()
     {
-        using var lab = new DebianLab(output.WriteLine);
+        using var lab = new DebianLab(output.WriteLine, ["n1", "n2", "n3"], DebianLab.OneAddress);
         foreach (var host in lab.Names) lab.Run(host, EnableFips);
 
         await lab.InitAsync();

@@ -57,7 +57,7 @@ public sealed class FirewallPairTests(ITestOutputHelper output) : IDisposable
     private async Task ConnectCablesAsync()
     {
         await _hosts.RunAsync("server", "networkctl down eth0 eth2");
-        await _hosts.RunAsync("client", "networkctl down eth1 eth2; ip route replace default via 10.0.0.100");
+        await _hosts.RunAsync("client", "networkctl down eth1 eth2; ip route add default via 10.0.0.100");
     }
 
     private async Task RebootAsync()

@@ -21,7 +21,7 @@ public sealed class BackupTests(ITestOutputHelper output) : IDisposable
 
     private static readonly string[] Nodes = ["n1", "n2", "n3"];
 
-    private readonly DebianLab _lab = new(output.WriteLine);
+    private readonly DebianLab _lab = new(output.WriteLine, Nodes, DebianLab.OneAddress);
 
     public void Dispose() => _lab.Dispose();
 

@@ -9,7 +9,7 @@ namespace Membership.EndToEnd.Setup;
 [Trait("Depth", "system")]
 public sealed class JoinTests(ITestOutputHelper output) : IDisposable
 {
-    private readonly DebianLab _lab = new(output.WriteLine, ["n1", "n2", "n3", "n4", "n5", Witness]);
+    private readonly DebianLab _lab = new(output.WriteLine, ["n1", "n2", "n3", "n4", "n5", Witness], DebianLab.OneAddress);
 
     public void Dispose() => _lab.Dispose();
 

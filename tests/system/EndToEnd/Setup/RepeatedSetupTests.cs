@@ -11,7 +11,7 @@ public sealed class RepeatedSetupTests(ITestOutputHelper output) : IDisposable
 {
     private const string Unchanged = "\"unchanged\":true";
 
-    private readonly DebianLab _lab = new(output.WriteLine, ["n1", "n2", "n3", Witness]);
+    private readonly DebianLab _lab = new(output.WriteLine, ["n1", "n2", "n3", Witness], DebianLab.OneAddress);
 
     public void Dispose() => _lab.Dispose();
 
@@ -35,6 +35,7 @@ public sealed class RepeatedSetupTests(ITestOutputHelper output) : IDisposable
 
         await RunAsync("n1", ["init", "Web"], 78, "MB1858");
         await RunAsync("n1", ["init", "other", "--unless-member"], 78, "not to other");
+        _lab.Run("n1", "ip address add 10.0.1.1/24 dev eth0");
         await RunAsync("n1", ["init", "Web", "--unless-member", "--address", "10.0.1.1"], 78, "where n1 is");
         await RunAsync("n2", ["join", token, "--unless-member-of", "other"], 78, "not to other");
         await RunAsync("n3", ["join", "", "--unless-member-of", "Web"], 1, "the token is empty");

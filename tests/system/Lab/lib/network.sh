@@ -87,7 +87,7 @@ configure_networkd() {
     local ipv4=${ipv4_prefixes[$2]} ipv6=${ipv6_prefixes[$2]}
     {
         printf '[Match]\nName=%s\n\n[Network]\nIPv6AcceptRA=no\nAddress=%s/24\n' "${nics[$2]}" "$ipv4$3"
-        if ! $is_plain; then
+        if $has_ipv6; then
             echo "Address=$ipv6$3/64"
             (($2 > 0)) || printf 'Gateway=%s\n' "$ipv4$gateway" "$ipv6$gateway"
         fi
