@@ -6,6 +6,9 @@ namespace Membership.Totem;
 public sealed partial class TotemNode
 {
     private static readonly TimeSpan TokenRetransmitDelayMin = TimeSpan.FromMilliseconds(5);
+
+    /// <summary>The time of a full frame at 115200 baud. Earlier repetitions would fill the line and displace the frames.</summary>
+    private static readonly TimeSpan SerialRetransmitDelayMin = TimeSpan.FromMilliseconds(120);
     // The first quiet visit counts as 1, so at 3 two full idle rotations have passed and every member has seen the last frames become
     // stable.
     private const int IdleRotationsToHold = 3;
@@ -358,6 +361,7 @@ public sealed partial class TotemNode
         get
         {
             var floor = TokenRetransmitDelayMin > _options.TokenTimeout / 100 ? TokenRetransmitDelayMin : _options.TokenTimeout / 100;
+            if (_options.HasSerialLink && floor < SerialRetransmitDelayMin) floor = SerialRetransmitDelayMin;
             floor += Timing.Pacing.Spacing / 2;   // every member retransmits until the token returns
             var start = _rotationTimeEstimate * 4;
             return start < floor ? floor : start > TokenRetransmitDelayMax ? TokenRetransmitDelayMax : start;

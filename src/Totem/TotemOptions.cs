@@ -32,6 +32,9 @@ public sealed record TotemOptions
     /// </summary>
     public TimeSpan LinkDownTimeout { get; init; } = TimeSpan.FromMilliseconds(600);
 
+    /// <summary>True if one of the links is a serial line, on which the token must be retransmitted less often.</summary>
+    public bool HasSerialLink { get; init; }
+
     /// <summary>The interval at which Join messages are retransmitted in the Gather state.</summary>
     public TimeSpan JoinRetransmitInterval { get; init; } = TimeSpan.FromMilliseconds(50);
 

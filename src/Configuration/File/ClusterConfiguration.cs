@@ -147,6 +147,7 @@ public sealed record ClusterConfiguration
         ConsensusTimeout = Timing.ConsensusTimeout,
         LinkDownTimeout = Timing.LinkDownTimeout,
         JoinRetransmitInterval = Timing.JoinInterval,
+        HasSerialLink = LinkRates.Any(static rate => rate is not null),
         MessageBytesMax = Ring.MessageBytesMax,
         SendQueueBytesMax = Ring.QueueBytesMax,
         FlowControlWindowBytes = Ring.WindowBytes,

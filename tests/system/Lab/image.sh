@@ -21,7 +21,7 @@ case $release in
         ;;
     13)
         # Postfix is not installed, because it would replace dma.
-        suite=trixie offered+=' libssl3t64 postgresql-17 postfix libtlsrpt0'
+        suite=trixie offered+=' libssl3t64 postgresql-17 postfix libnsl2 libtlsrpt0'
         packages+=(
             resource-agents apache2 slapd ldap-utils bind9 bind9-dnsutils bind9-host rsync wget cpio pgbackrest redis-server redis-tools
             conntrack conntrackd ucarp podman crun netavark aardvark-dns systemd-container busybox-static openssl-provider-fips

@@ -100,7 +100,11 @@ internal sealed record AgentCase(string Name, string Keys, string Install, strin
 
     private static AgentCase Named => new(
         "named", """agent: "heartbeat:named", parameters: { named_user: bind }""",
-        """echo 'options { directory "/var/cache/bind"; recursion no; dnssec-validation no; };' >/etc/bind/named.conf.options""",
+        """
+        echo 'options { directory "/var/cache/bind"; recursion no; dnssec-validation no; };' >/etc/bind/named.conf.options
+        echo 'zone "localhost" { type primary; file "/etc/bind/localhost"; };' >/etc/bind/named.conf.local
+        printf '@ 60 %s\n' 'SOA @ root 1 60 60 60 60' 'NS @' 'A 127.0.0.1' >/etc/bind/localhost
+        """,
         "dig +short +tries=1 +time=2 @127.0.0.1 localhost | grep -x 127.0.0.1", KillWithChildren("/run/named/named.pid"));
 
     private static AgentCase Postfix => new(
