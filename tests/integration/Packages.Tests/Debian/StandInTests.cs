@@ -11,7 +11,7 @@ public sealed class StandInTests(ITestOutputHelper output)
     public async Task Pacemaker_behaves_on_the_bridge_as_on_corosync()
     {
         using var system = new DebianSystem(output.WriteLine);
-        system.Build(DebianSystem.Debian12, PacemakerChangeover.Install);
+        system.Build(DebianSystem.Debian13, PacemakerChangeover.Install);
         List<string> onCorosync = [], onBridge = [];
 
         await Task.WhenAll(RunAsync(usesBridge: false, onCorosync), RunAsync(usesBridge: true, onBridge));

@@ -25,7 +25,7 @@ public sealed class TutorialTests(ITestOutputHelper output)
     public async Task Tutorial_pages_work_in_sequence_and_the_cluster_serves_again_after_a_reboot()
     {
         using var system = new DebianSystem(output.WriteLine);
-        system.Build(Debian12, Assert.Single(_firstCluster["Install"]).Text);
+        system.Build(Debian13, Assert.Single(_firstCluster["Install"]).Text);
 
         await system.OnFreshHostsAsync([.. Nodes, "n4", "spare", "client"], async hosts =>
         {

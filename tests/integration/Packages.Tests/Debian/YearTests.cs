@@ -25,7 +25,7 @@ public sealed class YearTests(ITestOutputHelper output)
     {
         var tutorial = ReadPage("guide/first-cluster.md");
         using var system = new DebianSystem(output.WriteLine);
-        system.Build(Debian12, Assert.Single(tutorial["Install"]).Text);
+        system.Build(Debian13, Assert.Single(tutorial["Install"]).Text);
 
         await system.OnFreshHostsAsync(["n1", "n2", "n3", "witness", "spare", "client"], async hosts =>
         {

@@ -55,8 +55,7 @@ public sealed partial class ContainerTests(ITestOutputHelper output)
         await AssertKeeperRestartKeepsTheServerAsync(hosts, "n2");
         await AssertKilledServerIsRestartedAsync(hosts, "n2", "systemd-nspawn exited");
         await hosts.RunAsync(
-            "n1",
-            "setsid systemd-nspawn --register=no --keep-unit -D /var/lib/machines/wiki /usr/bin/sleep 1000 >/dev/null 2>&1 </dev/null &");
+            "n1", "systemd-run -p Delegate=yes systemd-nspawn --register=no --keep-unit -D /var/lib/machines/wiki /usr/bin/sleep 1000");
         await hosts.RunAsync("n1", $"pgrep -x sleep; kill -9 $({Keeper})", isRepeated: true);   // A new keeper scans at once.
         await hosts.RunAsync("n3", "(mbr status --json || true) | grep resource-beside", isRepeated: true);
         await hosts.RunAsync("n1", "kill $(pgrep -x systemd-nspawn)");

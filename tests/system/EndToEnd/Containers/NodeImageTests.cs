@@ -30,14 +30,14 @@ public sealed class NodeImageTests(ITestOutputHelper output)
         await hosts.AssertManagedAsync("n1", "n2");
         lab.Run("n2", "mbr resource add web-ip ip address=10.0.0.100/24 'only=[n2]' --yes");
         lab.Run("n2", "docker exec membership test -s /etc/ssl/certs/ca-certificates.crt; docker exec membership mbr node list");
-        await lab.WaitUntilAsync(DebianLab.Client, "ping -c 1 -W 1 10.0.0.100");
+        await lab.WaitUntilAsync("n1", "ping -c 1 -W 1 10.0.0.100");
 
         var daemon = lab.Run("n2", "pgrep -x membershipd").Trim();
         lab.Run("n2", $"kill -KILL {daemon}");
 
         await lab.WaitUntilAsync("n2", $"pgrep -x membershipd | grep -vx {daemon}");
         await lab.WaitForVotesAsync("n2", 2, 2);
-        await lab.WaitUntilAsync(DebianLab.Client, "ping -c 1 -W 1 10.0.0.100");
+        await lab.WaitUntilAsync("n1", "ping -c 1 -W 1 10.0.0.100");
     }
 
     private static void InstallImage(DebianLab lab)

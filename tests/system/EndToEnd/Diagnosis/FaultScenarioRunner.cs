@@ -72,7 +72,7 @@ internal sealed class FaultScenarioRunner : IAsyncDisposable
         try
         {
             // A scenario fills this disk. None powers n2 off.
-            cluster._hosts.Run("n2", "mount --mkdir -t tmpfs -o size=16m,mode=700 tmpfs /var/lib/membership");
+            cluster._hosts.Run("n2", "mount --mkdir -t tmpfs -o size=64m,mode=700 tmpfs /var/lib/membership");
             await ClusterTopology.StartAsync(cluster._hosts, topology.HostNames);
             await cluster.WaitUntilHealthyAsync("n1");
             return cluster;
