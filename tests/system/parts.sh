@@ -382,7 +382,8 @@ check_release() (
     GNUPGHOME=$(mktemp -d) && export GNUPGHOME || exit 1
     trap 'gpgconf --kill all; rm -rf "$GNUPGHOME"' EXIT
     gpg --batch --quiet --passphrase '' --quick-generate-key 'Test key' ed25519 sign 1d || exit 1
-    packaging/release.sh --despite-stale-tests --sign 'Test key' && tests/system/Packages/apt-upgrade.sh .build/release/apt 4b542a6b || exit 1
+    packaging/release.sh --despite-stale-tests --sign 'Test key' || exit 1
+    tests/system/Packages/apt-upgrade.sh .build/release/apt 4b542a6b || exit 1
     cd .build/release && sha256sum --check --strict --quiet SHA256SUMS || exit 1
     diff <(cut -c 67- SHA256SUMS | sed -E 's/[-_.][0-9].*\.(deb|rpm|gz|nupkg|whl)$/ \1/' | LC_ALL=C sort) - <<END
 Membership.AspNetCore nupkg

@@ -81,7 +81,7 @@ public sealed partial class MovingTests
     {
         var times = 0;
         for (; !cancellationToken.IsCancellationRequested; await Task.Delay(PollInterval, CancellationToken.None))
-            if (pair.Lab.HasAddress(one, VirtualIp) && pair.Lab.HasAddress(other, VirtualIp) && pair.Lab.HasAddress(one, VirtualIp)) times++;
+            if (((string[])[one, other, one]).All(host => pair.Lab.HasAddress(host, VirtualIp))) times++;
         return times;
     }
 }

@@ -140,7 +140,9 @@ if [[ $verb != up ]]; then
     source "$lab/settings"
 fi
 case $verb in
-    rescue | journal | pull | plug | silence | silence-path | off | on | crash | boot | pause | resume | wait | reboot) require_host "${1:-}" ;;
+    rescue | journal | pull | plug | silence | silence-path | off | on | crash | boot | pause | resume | wait | reboot)
+        require_host "${1:-}"
+        ;;
 esac
 
 case $verb:$# in

@@ -13,7 +13,7 @@ internal sealed class PostgresShortages(PostgresCluster cluster)
         mkdir -p /run/small /run/large
         mount -t tmpfs -o size=$(($(du -sm --apparent-size {DataDirectory} | cut -f 1) + 128))M tmpfs /run/small
         cp -a {DataDirectory} /run/small/data
-        mount --bind {DataDirectory} /run/large
+        mount --bind --make-private {DataDirectory} /run/large
         mount --bind /run/small/data {DataDirectory}
         """;
 

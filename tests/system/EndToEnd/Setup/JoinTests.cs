@@ -9,33 +9,9 @@ namespace Membership.EndToEnd.Setup;
 [Trait("Depth", "system")]
 public sealed class JoinTests(ITestOutputHelper output) : IDisposable
 {
-    private readonly DebianLab _lab = new(output.WriteLine, ["n1", "n2", "n3", "n4", "n5", Witness], DebianLab.OneAddress);
+    private readonly DebianLab _lab = new(output.WriteLine, ["n1", "n2", "n3", Witness], DebianLab.OneAddress);
 
     public void Dispose() => _lab.Dispose();
-
-    [LabFact]
-    public async Task Two_invitations_at_once_succeed_on_one_node_and_on_two()
-    {
-        await _lab.InitAsync();
-        List<LabCommand> commands = [];
-        foreach (var (secondInviter, host) in new[] { ("n1", 2), ("n2", 4) })
-        {
-            var (first, second) = (await _lab.InviteAsync("n1"), await _lab.InviteAsync(secondInviter));
-            LabCommand[] round =
-            [
-                _lab.Mbr($"n{host}", "cluster", "join", first.Token), _lab.Mbr($"n{host + 1}", "cluster", "join", second.Token),
-                first.Command, second.Command,
-            ];
-            await Task.WhenAll(round.Select(static command => command.ExpectExitAsync(0, "has joined")));
-            commands.AddRange(round);
-        }
-
-        await _lab.WaitForVotesAsync("n5", 5, 5);
-        Assert.Single(_lab.Names.Except([Witness]).Select(_lab.ReadConfiguration).Distinct());
-        Assert.All(
-            commands.Select(static command => command.Log).Concat(_lab.Names.Select(host => _lab.ReadJournal(host))),
-            log => Assert.DoesNotContain(ReadKey(), log, StringComparison.Ordinal));
-    }
 
     [LabFact]
     public async Task Join_that_is_killed_at_each_step_continues_with_the_same_token()

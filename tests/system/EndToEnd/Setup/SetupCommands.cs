@@ -3,7 +3,7 @@ using Xunit;
 
 namespace Membership.EndToEnd.Setup;
 
-/// <summary>Runs <c>mbr cluster</c> in the lab. Each join waits until the test starts its unit, so that it can be interrupted.</summary>
+/// <summary>Runs <c>mbr cluster</c> in the lab.</summary>
 internal static class SetupCommands
 {
     public const string ConfigurationFile = "/etc/membership/membership.yaml", Witness = "witness";
@@ -20,6 +20,7 @@ internal static class SetupCommands
         return (invite, await invite.WaitForLineAsync("mbr1_"));
     }
 
+    /// <summary>Begins a join that waits until the test starts its unit, so that it can be interrupted.</summary>
     public static LabCommand Join(this DebianLab lab, string host, string token) => lab.Mbr(host, "cluster", "join", token, "--no-start");
 
     /// <summary>Runs a join that starts its unit itself.</summary>
