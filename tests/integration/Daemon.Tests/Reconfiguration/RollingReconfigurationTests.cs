@@ -102,6 +102,33 @@ public sealed class RollingReconfigurationTests : IAsyncLifetime
             "no file differs from the active configuration");
     }
 
+    [Fact]
+    public async Task Credentials_for_the_witness_outlast_the_file_that_removes_it()
+    {
+        WriteConfigurations("A", 1, 2, 3);
+        for (var node = 1; node <= 3; node++) Start(node);
+        await WaitForFullViewAsync();
+        for (var node = 1; node <= 3; node++)
+        {
+            File.AppendAllText(
+                GetFilePath(node),
+                "quorum: { witness: { address: \"127.0.0.9:5403\", algorithm: lms, ca_file: a, certificate_file: b, key_file: c } }\n");
+            _nodes[node - 1]!.RequestReload();   // not null: the node is running
+        }
+
+        await WaitOnAllNodesAsync(HasCredentials, "the witness is active");
+
+        WriteConfigurations("A", 1);
+        _nodes[0]!.RequestReload();   // not null: the node is running
+        await WaitOnAllNodesAsync(
+            static async node => (await node.GetConfigurationResponseAsync()).Files[0].State == V1.NodeFileState.Differs, "n1 differs");
+
+        Assert.True(await HasCredentials(_nodes[0]!));
+
+        static Task<bool> HasCredentials(ReloadableNode node) =>
+            Task.FromResult(node.ActiveConfiguration.Value.Quorum.Witness is { HasClientCertificate: true });
+    }
+
     public Task InitializeAsync() => Task.CompletedTask;
 
     public async Task DisposeAsync()
