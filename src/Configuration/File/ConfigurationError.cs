@@ -10,6 +10,16 @@ namespace Membership.Configuration;
 /// <param name="Text">The message: the invalid value, the limit and the remedy.</param>
 public sealed record ConfigurationError(string File, int Line, int Column, string Path, string Text)
 {
+    /// <summary>True if the file is valid, and only has an edit that a reload must not take.</summary>
+    public bool IsPendingEdit { get; private init; }
+
+    /// <summary>Creates the refusal of a file on a managed node that differs from the installed version.</summary>
+    public static ConfigurationError ForPendingEdit(string file, ulong version) => new(
+        file, 0, 0, "",
+        $"the file was edited after version {version} was installed. "
+        + "Run mbr config apply on this node to bring the change, or a local rollback, to all nodes.")
+    { IsPendingEdit = true };
+
     /// <summary>A shorter location for a summary: the file, the line and the key path, or only the file if the line is unknown.</summary>
     public string Location => Line > 0 ? string.Create(CultureInfo.InvariantCulture, $"{File}:{Line}: {Path}") : File;
 

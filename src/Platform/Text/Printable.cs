@@ -39,4 +39,9 @@ public static class Printable
         var safe = Escape(UrlRedactor.Redact(text));
         return safe.Length == 0 || safe.AsSpan().ContainsAny(CharactersNeedingQuotes) ? $"\"{safe}\"" : safe;
     }
+
+    /// <summary>Returns a name as one argument of a suggested shell command.</summary>
+    public static string QuoteForShell(string name) => name.All(static each => char.IsAsciiLetterOrDigit(each) || "@/._-".Contains(each))
+        ? name
+        : $"'{name.Replace("'", "'\\''", StringComparison.Ordinal)}'";
 }

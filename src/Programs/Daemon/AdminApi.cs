@@ -34,6 +34,7 @@ internal sealed class AdminApi(
     CurrentConfiguration configuration,
     RingEventStores records,
     QuorumProtoMapper protoQuorum,
+    ConfigurationDriver driver,
     ConfigurationReloader reload,
     StopGuards guards,
     Func<FailoverState?> getResources,
@@ -48,7 +49,7 @@ internal sealed class AdminApi(
     /// </summary>
     public static readonly TimeSpan VoteChangeTimeout = TimeSpan.FromSeconds(30);
 
-    private readonly ConfigurationProtoMapper _protoConfiguration = new(configuration, records.Views, reload);
+    private readonly ConfigurationProtoMapper _protoConfiguration = new(driver, records.Views);
 
     /// <summary>How long to wait for all members to reload their configuration files.</summary>
     private static readonly TimeSpan ClusterReloadTimeout = TimeSpan.FromSeconds(5);

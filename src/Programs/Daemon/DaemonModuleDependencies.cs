@@ -32,7 +32,7 @@ internal sealed record DaemonModuleDependencies
     /// <summary>The cluster keys as read at startup.</summary>
     public required IReadOnlyList<ClusterKey> Keys { get; init; }
 
-    public required ConfigurationSource ConfigurationSource { get; init; }
+    public required ConfigurationDriver ConfigurationDriver { get; init; }
 
     public required RingEventStores RingRecords { get; init; }
 

@@ -49,27 +49,27 @@ internal sealed class DaemonModules
         var (node, records, keeper) = (parts.DaemonContext, parts.RingRecords, parts.Keeper);
         var slowClients = new SlowClientLog(Logger, TimeProvider.System);
         var activation = new KeeperActivation(
-            RingHost, StartupConfiguration, CurrentConfiguration, keeper, parts.OpenKeeperDirectory, CreateKeeperSession);
+            RingHost, StartupConfiguration, Driver.PrepareKeeper, keeper, parts.OpenKeeperDirectory, CreateKeeperSession);
         var keys = new KeyRequests(node, records.Distribution);
         CommittedFilesLoop? committedFiles = null;   // needs the reloader, and is set before the first reload
-        var reload = new ConfigurationReloader(RingHost, StartupConfiguration, Self.Name, parts.Keys, CurrentConfiguration, reloaded =>
+        var reload = new ConfigurationReloader(RingHost, Driver, parts.Keys, reloaded =>
         {
             if (reloaded.Installed is { } installed) ReportKeysReloaded(reloaded.InUse, installed);
             if (reloaded.Installed is not null) committedFiles?.SaveKeys();
-            if (reloaded.LastValidFile is { } file) parts.Access.ApplyReloadedFile(file);
+            if (reloaded.File is { } file) parts.Access.ApplyReloadedFile(file);
         })
-        { Keeper = activation, OfferKey = keys.OfferAsync, Source = parts.ConfigurationSource };
-        committedFiles = new CommittedFilesLoop(node, parts.ConfigurationSource, reload, TimeProvider.System);
+        { Keeper = activation, OfferKey = keys.OfferAsync };
+        committedFiles = new CommittedFilesLoop(node, Driver.Files, reload, TimeProvider.System);
         parts.Witness.GetLoadedKeys = () => reload.Keys;
         var store = new BundleStore(node.StateDirectory);
-        var edits = new LocalEdits(parts.ConfigurationSource, store, reload);
+        var edits = new LocalEdits(Driver);
         var logins = new LoginSessionsFile(node.StateDirectory, parts.Access.AccessControl.Logins, node.Counters.RecordDiskError);
         logins.Restore();
         parts.Access.AccessControl.Logins.RevokeIfDisabled(Self.Name);
         parts.Access.AccessControl.Logins.ShareThrough(parts.Reports);
         parts.Reports.Exchanged += logins.SaveIfChanged;
         var disk = DiskProbe.Create(node.StateDirectory, node.Counters.RecordDiskError);
-        var problems = CreateProblemMonitor(reload, edits, disk);
+        var problems = CreateProblemMonitor(reload, disk);
         _membership = CreateMembershipApi(problems, slowClients, leaving);
         var checkpoints = new CheckpointApi(RingHost, node.QuorumFormatter, parts.Access.AccessControl, TimeProvider.System);
         var replicaFile = new WatchedReplicasFile(node.StateDirectory, WarnOfStateDirectory);
@@ -77,7 +77,7 @@ internal sealed class DaemonModules
         _groups = CreateGroupApi(slowClients, fastPath, replicas, leaving);
         var operations = new ResourceOperationSubmitter(RingHost, records.Resources, records.Operations, TimeProvider.System);
         var stopGuards = new StopGuards(TimeProvider.System);
-        var whatIf = new WhatIfApi(node, records.Resources);
+        var whatIf = new WhatIfApi(node, records.Resources) { GetConfigurationState = Driver.Inspect };
         var history = new HistoryModule(parts.HistoryRecorder, parts.HistoryFile, ReadDecisionLogAsync);
 
         Keeper = new KeeperModule(node, StartupConfiguration, keeper, records.Resources, activation);
@@ -87,10 +87,10 @@ internal sealed class DaemonModules
         [
             new LockModule(
                 node, parts.LockEventRouter, new LockSessionNameSigner(() => reload.Keys),
-                new LockLeasePolicy(() => reload.LastValidFile.Api.LockLeaseMax, parts.CommandLine.IsDevelopment), fastPath),
+                new LockLeasePolicy(() => Driver.Offered.Api.LockLeaseMax, parts.CommandLine.IsDevelopment), fastPath),
             Keeper,
             new ResourceModule(
-                node, records.Resources, operations, () => keeper.Link.Consumers, () => reload.LastValidFile, CreateOutputSource()),
+                node, records.Resources, operations, () => keeper.Link.Consumers, () => Driver.Offered, CreateOutputSource()),
             parts.Messages.CreateModule(RingHost),
             new FencingModule(node, records.Resources, keeper.Fencing, operations),
             checkpoints,
@@ -104,18 +104,18 @@ internal sealed class DaemonModules
             .. CreateDistributionModules(reload, store, edits, keys),
             committedFiles,
             new AdminApi(
-                RingHost, CurrentConfiguration, records, node.QuorumFormatter, reload, stopGuards,
+                RingHost, CurrentConfiguration, records, node.QuorumFormatter, Driver, reload, stopGuards,
                 () => records.Resources.Current?.State,
                 () => parts.RequestStop("an operator's request"), parts.Access.AccessControl.DescribeCaller, TimeProvider.System),
-            new NodeApi(Self.Id, RingHost, CurrentConfiguration, stopGuards, () => reload.LastValidFile.NodeOrder),
+            new NodeApi(Self.Id, RingHost, CurrentConfiguration, stopGuards, () => Driver.Offered.NodeOrder),
             parts.BridgeTie,
             new FaultInjectionApi(RingHost, CurrentConfiguration, parts.CommandLine.AllowFaultInjection),
             new ServiceManagerNotifier(parts.ServiceManager, node, records.Views),
             history,
-            .. CreateAlertModules(reload),
+            .. CreateAlertModules(),
             parts.Access,
             new LoginApi(
-                parts.Access.AccessControl, new LoginAddresses(CurrentConfiguration, Self, () => reload.LastValidFile.Api), Self.Name,
+                parts.Access.AccessControl, new LoginAddresses(CurrentConfiguration, Self, () => Driver.Offered.Api), Self.Name,
                 logins.SaveIfChanged),
             parts.Witness,
             slowClients,
@@ -140,6 +140,8 @@ internal sealed class DaemonModules
     private NodeConfiguration Self => _parts.DaemonContext.Identity.Self;
 
     private CurrentConfiguration CurrentConfiguration => _parts.DaemonContext.CurrentConfiguration;
+
+    private ConfigurationDriver Driver => _parts.ConfigurationDriver;
 
     private ClusterConfiguration StartupConfiguration => _parts.StartupConfiguration;
 
@@ -182,9 +184,8 @@ internal sealed class DaemonModules
 
     private ReconfigurationModule CreateReconfigurationModule(ConfigurationReloader reload)
     {
-        var follower = new CommittedConfigurationApplier(
-            RingHost, StartupConfiguration, Self, CurrentConfiguration, reload, _parts.ConfigurationSignals, OnCommitted, Logger);
-        return new ReconfigurationModule(new ReloadLoop(_parts.ConfigurationSignals, reload, Logger), follower);
+        var follower = new CommittedConfigurationApplier(RingHost, Driver, reload, _parts.ConfigurationSignals, OnCommitted, Logger);
+        return new ReconfigurationModule(new ReloadLoop(_parts.ConfigurationSignals, Driver, reload, Logger), follower);
 
         void OnCommitted(ClusterConfiguration committed)
         {
@@ -195,17 +196,17 @@ internal sealed class DaemonModules
 
     private IDaemonModule[] CreateDistributionModules(ConfigurationReloader reload, BundleStore store, LocalEdits edits, KeyRequests keys)
     {
-        var (node, source, queue) = (_parts.DaemonContext, _parts.ConfigurationSource, _parts.RingRecords.Distribution);
+        var (node, source, queue) = (_parts.DaemonContext, Driver.Files, _parts.RingRecords.Distribution);
         var review = new BundleReview(node, source.Directory, reload, store);
         var applier = new ConfigurationApplier(node, source, queue, store, review, edits, reload);
         return
         [
-            new DistributionWorker(node, source, queue, store, review, edits, CreateConfigurationInstaller(reload), reload),
+            new DistributionWorker(node, source, queue, store, review, edits, CreateConfigurationInstaller(), reload),
             new ConfigurationApi(node, source, store, review, edits, applier, keys, reload, _parts.Access.AccessControl),
         ];
     }
 
-    private ProblemMonitor CreateProblemMonitor(ConfigurationReloader reload, LocalEdits edits, DiskProbe disk)
+    private ProblemMonitor CreateProblemMonitor(ConfigurationReloader reload, DiskProbe disk)
     {
         var (node, records) = (_parts.DaemonContext, _parts.RingRecords);
         var ring = new RingSnapshotSource<RingSnapshot>(
@@ -217,10 +218,10 @@ internal sealed class DaemonModules
         _parts.Reports.Exchanged += () => hidden.SaveIfChanged(_parts.Problems.Hidden.Entries);
         var inspector = new HostInspector(StartupConfiguration.FilePath, node.StateDirectory, TimeProvider.System);
         var facts = new ProblemFactsCollector(
-            Self, CurrentConfiguration, ring, records.QuorumStates, records.Resources, _parts.Keeper.Status, _parts.Keeper.Fencing,
+            Driver, ring, records.QuorumStates, records.Resources, _parts.Keeper.Status, _parts.Keeper.Fencing,
             SampleProcess, inspector, node.QuorumFormatter, _parts.Problems, _parts.Reports, reload,
             _parts.CommandLine.AllowFaultInjection)
-        { Disk = disk, NextStart = new NextStartInspector(Self, _parts.ConfigurationSource, reload, edits) };
+        { Disk = disk, NextStart = new NextStartInspector(Self, reload) };
         return new ProblemMonitor(
             RingHost, _parts.Problems, _parts.Reports, facts.CollectAsync, TimeProvider.System, facts.GetLocalStateHash)
         {
@@ -228,14 +229,14 @@ internal sealed class DaemonModules
         };
     }
 
-    private IDaemonModule[] CreateAlertModules(ConfigurationReloader reload)
+    private IDaemonModule[] CreateAlertModules()
     {
         var (launcher, time) = (CreateKeeperLauncher(), TimeProvider.System);
         var transport = new AlertTransport(new KeeperAlertClient(_parts.KeeperDirectory, LaunchKeeper, time), time);
         var directory = _parts.DaemonContext.StateDirectory;
-        var addresses = new LoginAddresses(CurrentConfiguration, Self, () => reload.LastValidFile.Api);
+        var addresses = new LoginAddresses(CurrentConfiguration, Self, () => Driver.Offered.Api);
         var dispatcher = new AlertDispatcher(
-            Self.Id, CurrentConfiguration, () => reload.LastValidFile.Alerts, _parts.Problems, _parts.Reports,
+            Self.Id, CurrentConfiguration, () => Driver.Offered.Alerts, _parts.Problems, _parts.Reports,
             _parts.RingRecords.QuorumStates, _parts.RingRecords.Resources, transport, Logger, time)
         {
             WaitingFile = new WaitingAlertsFile(directory, WarnOfStateDirectory),
@@ -256,11 +257,11 @@ internal sealed class DaemonModules
     private KeeperLauncher? CreateKeeperLauncher() =>
         _parts.ServiceManager.IsStartedBySystemd ? null : new KeeperLauncher(_parts.KeeperDirectory, Self.Name, Logger);
 
-    private KeeperInstallClient CreateConfigurationInstaller(ConfigurationReloader reload)
+    private KeeperInstallClient CreateConfigurationInstaller()
     {
         var launcher = CreateKeeperLauncher();
         return new KeeperInstallClient(
-            _parts.KeeperDirectory, () => [.. ListKeyFiles(StartupConfiguration), .. ListKeyFiles(reload.LastValidFile)], LaunchKeeper,
+            _parts.KeeperDirectory, () => [.. ListKeyFiles(StartupConfiguration), .. ListKeyFiles(Driver.Offered)], LaunchKeeper,
             TimeProvider.System);
 
         static IEnumerable<string> ListKeyFiles(ClusterConfiguration file) =>

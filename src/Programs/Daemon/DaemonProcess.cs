@@ -111,17 +111,17 @@ internal sealed class DaemonProcess
     public static async Task<int> RunAsync(CommandLine commandLine)
     {
         commandLine = commandLine.WithStateDirectory(StateLocation.Resolve(commandLine.StateDirectory));
-        var (bridge, isStopped) = await BridgeWait.RunAsync(commandLine);
+        var files = new ConfigurationFiles(commandLine.ConfigFile, commandLine.StateDirectory);
+        var (bridge, isStopped) = await BridgeWait.RunAsync(commandLine, () => files.ReadAtStart(commandLine.NodeName, out _));
         if (isStopped) return ExitCode.Ok;
-        var files = StartupFiles.Choose(commandLine.ConfigFile, commandLine.StateDirectory);
-        var result = files.ReadConfiguration(commandLine.NodeName);
+        var result = files.ReadAtStart(commandLine.NodeName, out var choice);
         if (result.Configuration is not { } configuration)
             throw new DaemonStartException(ExitCode.Configuration, string.Join('\n', result.Errors));
         var self = StartupIdentity.Choose(commandLine, configuration);
         using var loggers = LogSetup.CreateLoggerFactory(commandLine.LogFormat ?? LogSetup.DefaultFormat, commandLine.LogLevel);
         var daemon = new DaemonProcess(commandLine, loggers, configuration, self);
         foreach (var warning in result.Warnings) Log.ConfigurationWarning(daemon._logger, warning.ToString());
-        if (files.Warning is { } choice) Log.ConfigurationWarning(daemon._logger, choice);
+        if (choice is not null) Log.ConfigurationWarning(daemon._logger, choice);
         if (MemoryLock.LockUsedPages() is { } reason) Log.MemoryNotLocked(daemon._logger, self.Name, reason);
         try
         {
@@ -134,7 +134,7 @@ internal sealed class DaemonProcess
         }
     }
 
-    private async Task<int> RunAsync(StartupFiles files, TiedBridge? bridge)
+    private async Task<int> RunAsync(ConfigurationFiles files, TiedBridge? bridge)
     {
         using var failures = BackgroundTaskSupervisor.SubscribeToFailures(
             _logger, _stopRequested, static exception => exception is RingStoppedException);
@@ -143,14 +143,13 @@ internal sealed class DaemonProcess
         using var term = Signals.Register(PosixSignal.SIGTERM, () => _stopRequested.TrySetResult(SigTerm));
         using var interrupt = Signals.Register(PosixSignal.SIGINT, () => _stopRequested.TrySetResult("SIGINT"));
         using var hangup = Signals.Register(PosixSignal.SIGHUP, _configurationSignals.RequestReload);
-        var keys = files.ReadKeys(_startupConfiguration.KeyFile, out var errors)
+        var keys = files.ReadKeysAtStart(_startupConfiguration.KeyFile, out var errors)
             ?? throw new DaemonStartException(ExitCode.Configuration, string.Join('\n', errors));
         WitnessSetup.ValidateNodeCertificate(_startupConfiguration, _self);
         using var state = OpenStateDirectory();
-        var source = OpenConfigurationSource(files, keys);
-        _currentConfiguration.Value = CommittedConfigurationApplier.ResolveStartupConfiguration(
-            _startupConfiguration, state.QuorumRecord, out var parseError);
-        if (parseError.Length > 0) Log.ConfigurationNotUnderstood(_logger, _self.Name, parseError);
+        RecordStart(files, keys);
+        var driver = new ConfigurationDriver(files, new(_startupConfiguration, _self), state.QuorumRecord, _currentConfiguration);
+        if (driver.RecordError.Length > 0) Log.ConfigurationNotUnderstood(_logger, _self.Name, driver.RecordError);
         var hostNames = new HostNameMonitor(
             _self, _currentConfiguration, _commandLine.StateDirectory, new SystemHostNetwork(), _logger, TimeProvider.System);
         await hostNames.PrepareAsync();
@@ -181,7 +180,7 @@ internal sealed class DaemonProcess
             Expelled = OnExpelled,
             StopRequested = from => _stopRequested.TrySetResult($"mbr cluster stop on {_currentConfiguration.GetDisplayName(from)}"),
         };
-        var origin = source.FindOrigin(_startupConfiguration.FileContent, out _);   // the install loop reports any objection
+        var origin = files.FindOrigin(_startupConfiguration.FileContent, out _);   // the install loop reports any objection
         await using var host = StartRing(keys, origin, incarnation, seed, state, observer, hostNames, keeper.Predecessor);
         var resolving = hostNames.RunAsync(host);   // not a module: the ring needs its peers before the client API has started
         resolving.StopProcessOnFailure("host name resolution");
@@ -197,7 +196,7 @@ internal sealed class DaemonProcess
             CommandLine = _commandLine,
             StartupConfiguration = _startupConfiguration,
             Keys = keys,
-            ConfigurationSource = source,
+            ConfigurationDriver = driver,
             RingRecords = _records,
             RingMetrics = observer.Metrics,
             GroupLog = _groupLog,
@@ -288,19 +287,16 @@ internal sealed class DaemonProcess
     }
 
     /// <summary>A full disk must not prevent a start. The write is repeated later.</summary>
-    private ConfigurationSource OpenConfigurationSource(StartupFiles files, IReadOnlyList<ClusterKey> keys)
+    private void RecordStart(ConfigurationFiles files, IReadOnlyList<ClusterKey> keys)
     {
-        var source = new ConfigurationSource(new(_startupConfiguration.FilePath), _commandLine.StateDirectory, files.Committed);
         try
         {
-            source.RecordStart(_startupConfiguration.FileContent, keys);
+            files.RecordStart(_startupConfiguration.FileContent, keys);
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException or InvalidDataException)
         {
             Log.StateDirectoryWarning(_logger, _commandLine.StateDirectory, error.Message);
         }
-
-        return source;
     }
 
     private StateDirectory OpenStateDirectory()

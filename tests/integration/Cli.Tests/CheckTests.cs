@@ -495,6 +495,23 @@ public sealed class CheckTests : IDisposable
     }
 
     [Theory]
+    [InlineData(MistakeKind.PendingEdit, false, "on this node, run: mbr config apply")]
+    [InlineData(MistakeKind.Unspecified, true, "mbr config apply; until then, the daemon restarts with the committed files")]
+    [InlineData(MistakeKind.KeyFile, true, "mbr key rotate; until then, the daemon restarts with the committed files")]
+    public void Doctor_does_not_claim_that_a_managed_daemon_cannot_restart(MistakeKind kind, bool isCritical, string fix)
+    {
+        var drift = ClusterFindings.CheckConfigurationDrift(new ReloadResponse
+        {
+            Mistakes = { new ConfigurationMistake { Kind = kind } },
+            HowToApply = ApplyMethod.Apply,
+            StartsFromCopy = true,
+        });
+
+        Assert.Equal(isCritical ? CheckState.Critical : CheckState.Warning, drift.State);
+        Assert.EndsWith(fix, drift.Fix, StringComparison.Ordinal);
+    }
+
+    [Theory]
     [InlineData("ring.window", "to apply ring.window, restart membershipd on all nodes at the same time")]
     [InlineData("link_policy", "to apply link_policy, restart membershipd on all nodes at the same time")]
     // An older daemon does not report which node must restart.

@@ -204,7 +204,8 @@ public sealed class ResourceTests
         var first = await Run(new FakeDaemon { Status = daemon.Status, Resources = withoutResources }, "status");
 
         const string SectionWarning = " │ n1 has a `resources:` section that differs from the active one. "
-            + "A section takes effect when all members have it. Copy the correct file to each node, then run once: mbr config reload\n";
+            + "A section takes effect when all members have it. Run mbr config apply on the node with the correct file. "
+            + "In a manual setup, copy that file to each node, then run once: mbr config reload\n";
         const string KeeperWarning =
             " │ n2 n3 have no responding keeper and cannot start resources. On those nodes: systemctl start membership-keeper\n";
         Assert.EndsWith(SectionWarning + KeeperWarning, list.Output, StringComparison.Ordinal);

@@ -120,7 +120,7 @@ public sealed class AdminServiceTests
         var signals = new ConfigurationSignals();
 
         await File.WriteAllTextAsync(daemons[0].Socket + "x", "");
-        var running = new ReloadLoop(signals, daemons[0].Reload, daemons[0].Log).RunAsync(cancellation.Token);
+        var running = new ReloadLoop(signals, daemons[0].Driver, daemons[0].Reload, daemons[0].Log).RunAsync(cancellation.Token);
         signals.RequestReload();
         await daemons[0].Log.WaitForFirstLineAsync(6065).WaitAsync(InProcessCluster.WaitTimeout);
         var configurationState = await daemons[0].Host.QueryAsync(ring => ring.Node.Configuration, cancellation.Token);

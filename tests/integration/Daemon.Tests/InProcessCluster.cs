@@ -116,6 +116,8 @@ internal sealed class InProcessDaemon : IAsyncDisposable
     public PendingChanges Changes { get; } = new();
 
     /// <summary>Reloads the node's configuration file and key file.</summary>
+    public ConfigurationDriver Driver { get; private set; } = null!;   // set by StartAsync
+
     public ConfigurationReloader Reload { get; private set; } = null!;   // set by StartAsync
 
     /// <summary>The path of the configuration file.</summary>
@@ -179,10 +181,12 @@ internal sealed class InProcessDaemon : IAsyncDisposable
             daemon._leaving.Token);
         var current = new CurrentConfiguration(configuration);
         var protoQuorum = new QuorumProtoMapper(current, new ViewProtoMapper(current));
-        daemon.Reload = new ConfigurationReloader(daemon.Host, configuration, self.Name, keys, current);
+        var files = new ConfigurationFiles(configuration.FilePath, $"{daemon.Socket}.state");
+        daemon.Driver = new ConfigurationDriver(files, new(configuration, self), null, current);
+        daemon.Reload = new ConfigurationReloader(daemon.Host, daemon.Driver, keys);
         var stopGuards = new StopGuards(time);
         var admin = new AdminApi(
-            daemon.Host, current, records, protoQuorum, daemon.Reload, stopGuards, static () => null,
+            daemon.Host, current, records, protoQuorum, daemon.Driver, daemon.Reload, stopGuards, static () => null,
             () => daemon.LeaveRequested.TrySetResult(), (_, _) => new Proto.WhoAmIResponse { Identity = "test" }, time);
         daemon._clientMonitor = daemon.Groups.MonitorClientsAsync(daemon._shutdown.Token);
         daemon._server = await GrpcServer.StartAsync(

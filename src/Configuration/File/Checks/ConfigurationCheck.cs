@@ -56,10 +56,13 @@ public static class ConfigurationCheck
         }
         catch (Exception unreadable) when (unreadable is IOException or UnauthorizedAccessException)
         {
-            var error = new ConfigurationError(file, 0, 0, "", DescribeReadError(file, unreadable));
-            return new ConfigurationResult(null, [error], []) { IsUnreadable = true };
+            return ForUnreadableFile(file, unreadable);
         }
     }
+
+    /// <summary>Returns the result for a file that could not be read.</summary>
+    public static ConfigurationResult ForUnreadableFile(string file, Exception reason) =>
+        new(null, [new ConfigurationError(file, 0, 0, "", DescribeReadError(file, reason))], []) { IsUnreadable = true };
 
     private static string DescribeReadError(string file, Exception reason) => reason is FileNotFoundException or DirectoryNotFoundException
         ? "the configuration file does not exist. Copy it from another node, or specify its path with --config FILE."

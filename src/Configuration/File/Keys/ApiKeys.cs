@@ -95,6 +95,8 @@ internal static class ApiKeys
             Meaning = "The callers that have each role.",
             Scope = KeyScope.Reload,
             ScopeText = "reload, or `SIGHUP` on each node",
+            IsLocal = true,
+            Copy = static (from, into) => into with { Api = into.Api with { Roles = from.Api.Roles } },
         },
         new("lock_lease_max", Duration(Zero, FromHours(1)))
         {
@@ -104,6 +106,8 @@ internal static class ApiKeys
             Scope = KeyScope.Reload,
             ScopeText = "reload, or `SIGHUP` on each node",
             Effective = static c => c.Api.LockLeaseMax,
+            IsLocal = true,
+            Copy = static (from, into) => into with { Api = into.Api with { LockLeaseMax = from.Api.LockLeaseMax } },
         },
         new("page", AnyText)
         {
@@ -123,6 +127,8 @@ internal static class ApiKeys
         {
             Meaning = "Enables [logins to the web page](../recipes/web-page.md#log-in) over HTTPS.",
             Scope = KeyScope.Reload,
+            IsLocal = true,
+            Copy = static (from, into) => into with { Api = into.Api with { Login = from.Api.Login } },
         },
         new("page_hosts", Names)
         {

@@ -13,6 +13,22 @@ public enum KeyScope
     FullRestart,
 }
 
+/// <summary>Where a running daemon gets the value of a key.</summary>
+public enum KeySource
+{
+    /// <summary>From the configuration on which the members have agreed.</summary>
+    Agreed,
+
+    /// <summary>From this node's file, as it was last loaded.</summary>
+    Local,
+
+    /// <summary>The daemon keeps the value with which it has started. This applies to every key that needs a restart.</summary>
+    Startup,
+}
+
+/// <summary>Returns a configuration with the value of one key taken from another.</summary>
+internal delegate ClusterConfiguration KeyCopy(ClusterConfiguration from, ClusterConfiguration into);
+
 /// <summary>One key of the configuration file. The parser, the JSON Schema, the manual and <c>--effective</c> all read this.</summary>
 /// <remarks>The texts are Markdown. Their links are relative to <c>docs/reference</c>.</remarks>
 internal sealed record ConfigurationKey(string Name, ValueShape Shape)
@@ -32,6 +48,18 @@ internal sealed record ConfigurationKey(string Name, ValueShape Shape)
 
     /// <summary>Null to inherit the scope of the enclosing key.</summary>
     public KeyScope? Scope { get; init; }
+
+    /// <summary>A reload applies the value without the agreement of other nodes. The keys inside inherit this.</summary>
+    public bool IsLocal { get; init; }
+
+    /// <summary>
+    /// Copies the value into the active configuration, which otherwise has the agreed value or, if there is none, that of the start. A
+    /// local key needs this, and so does a key that is both in <see cref="ConfigurationDigest"/> and fixed at startup.
+    /// </summary>
+    public KeyCopy? Copy { get; init; }
+
+    /// <summary>Only a change on each node is safe, as with every key of <see cref="KeyScope.FullRestart"/>.</summary>
+    public bool IsManual { get; init; }
 
     /// <summary>Describes for the manual how a change is applied, where the scope alone does not.</summary>
     public string? ScopeText { get; init; }

@@ -28,6 +28,7 @@ public static class ConfigurationKeys
             Scope = KeyScope.Restart,
             ScopeText = "restart for a new path; reload for new content",
             Effective = static c => c.KeyFile,
+            IsManual = true,
         },
         new("nodes", ListOf(Map(NodeKeys.Node), min: 1, max: NodeTable.NodesMax))
         {
@@ -54,6 +55,7 @@ public static class ConfigurationKeys
             Default = "passive",
             Scope = KeyScope.FullRestart,
             Effective = static c => c.LinkPolicy,
+            Copy = static (from, into) => into with { LinkPolicy = from.LinkPolicy },
         },
         new("link_priorities", ListOf(Number(0, 255)))
         {
@@ -62,6 +64,7 @@ public static class ConfigurationKeys
             RangeText = "one number from 0 to 255 per link, starting with link A",
             Scope = KeyScope.FullRestart,
             Effective = static c => Join(c.LinkPriorities, ",", "equal"),
+            Copy = static (from, into) => into with { LinkPriorities = from.LinkPriorities },
         },
         new("link_rates", ListOf(TextLike("^(any|[0-9]+baud)$")))
         {
@@ -87,11 +90,13 @@ public static class ConfigurationKeys
             Default = 8952,
             Scope = KeyScope.FullRestart,
             Effective = static c => c.DatagramBytesMax,
+            Copy = static (from, into) => into with { DatagramBytesMax = from.DatagramBytesMax },
         },
         new("ring", Map(RingKeys.Ring))
         {
             Meaning = "Message limits and flow control.",
             Scope = KeyScope.FullRestart,
+            Copy = static (from, into) => into with { Ring = from.Ring },
         },
         new("quorum", Map(QuorumKeys.Quorum))
         {
@@ -102,6 +107,8 @@ public static class ConfigurationKeys
         {
             Meaning = "The fencing settings of the whole cluster.",
             Scope = KeyScope.Reload,
+            IsLocal = true,
+            Copy = static (from, into) => into.WithFencingFrom(from),   // includes the local keys of each node
         },
         new("api", Map(ApiKeys.Api))
         {
@@ -118,6 +125,8 @@ public static class ConfigurationKeys
             Meaning = "The receivers of [alerts](../recipes/alerts.md). Each has one of `mail`, `url` and `command`.",
             Scope = KeyScope.Reload,
             Effective = static c => c.Alerts.Count > 0 ? c.Alerts : null,
+            IsLocal = true,
+            Copy = static (from, into) => into with { Alerts = from.Alerts },
         },
         ConfigurationKey.Derived("resources_digest", static c => $"{c.ResourcesDigest:x16}"),
         new("resources", ListOf(Map(ResourceKeys.Common), max: ConfigurationLimits.ResourcesMax))
@@ -134,23 +143,47 @@ public static class ConfigurationKeys
             """,
     };
 
+    private static readonly ILookup<KeySource?, KeyCopy> Copies =
+        ListCopies(Root, "").ToLookup(static each => FindSource(each.Path), static each => each.Copy);
+
     /// <summary>Returns how a change of a key takes effect, or null if the path names no key.</summary>
     /// <param name="path">A key path as in <c>--effective</c>. Parts that the table does not know are ignored.</param>
-    public static KeyScope? FindScope(string path)
-    {
-        KeyScope? scope = null;
-        var section = Root;
-        foreach (var name in path.Split('.'))
-        {
-            if (section?.Find(name) is not { } key) break;
-            (scope, section) = (key.Scope ?? scope, key.Shape.FindSection());
-        }
+    public static KeyScope? FindScope(string path) => FindKeys(path).LastOrDefault(static key => key.Scope is not null)?.Scope;
 
-        return scope;
-    }
+    /// <summary>Returns where a running daemon gets the value of a key, or null if the path names no key.</summary>
+    public static KeySource? FindSource(string path) => FindScope(path) switch
+    {
+        null => null,
+        KeyScope.Reload => FindKeys(path).Any(static key => key.IsLocal) ? KeySource.Local : KeySource.Agreed,
+        _ => KeySource.Startup,
+    };
+
+    /// <summary>Returns true if a node that restarted or was absent during a change of the key could never join again.</summary>
+    public static bool IsManual(string path) => FindKeys(path).Any(static key => key.IsManual || key.Scope == KeyScope.FullRestart);
+
+    /// <summary>Returns a configuration with the values that have the given source taken from another.</summary>
+    internal static ClusterConfiguration Copy(KeySource source, ClusterConfiguration from, ClusterConfiguration into) =>
+        Copies[source].Aggregate(into, (result, copy) => copy(from, result));
 
     /// <summary>Returns every map with fixed keys once, including those of the resource types.</summary>
     internal static IEnumerable<KeySection> ListSections() => ResourceKeys.Types.Prepend(Root).SelectMany(WithNestedSections).Distinct();
+
+    /// <summary>Returns the keys along a path, the outermost first.</summary>
+    private static IEnumerable<ConfigurationKey> FindKeys(string path)
+    {
+        var section = Root;
+        foreach (var name in path.Split('.'))
+        {
+            if (section?.Find(name) is not { } key) yield break;
+            yield return key;
+            section = key.Shape.FindSection();
+        }
+    }
+
+    private static IEnumerable<(string Path, KeyCopy Copy)> ListCopies(KeySection section, string prefix) => section.Keys.SelectMany(key =>
+        key.Copy is { } copy ? [(prefix + key.Name, copy)]
+        : key.Shape is ValueShape.Map && key.Shape.FindSection() is { } inner ? ListCopies(inner, $"{prefix}{key.Name}.")
+        : []);
 
     private static IEnumerable<KeySection> WithNestedSections(KeySection section) =>
         section.Keys.Select(static key => key.Shape.FindSection()).OfType<KeySection>().SelectMany(WithNestedSections).Prepend(section);

@@ -111,16 +111,19 @@ internal static class NodeKeys
         {
             Meaning = "The [fence devices](#fence-devices) that power this node off.",
             RangeText = "one device, or up to 8 levels of up to 8 devices",
+            IsLocal = true,
         },
         new("watchdog", Map(Watchdog))
         {
             Meaning = "The [watchdog](#watchdog) that resets this node when it is isolated.",
             RangeText = "a map of `device` and `trusted`",
+            IsLocal = true,
         },
         new("has", MapOf(Scalar))
         {
             Meaning = "The node's [attributes and capacities](../recipes/placement.md), such as `{ rack: a, memory: 32 }`.",
             RangeText = "up to 64 names with values of up to 256 bytes, without quotes, `$` or backslashes",
+            IsLocal = true,
         },
     ])
     {

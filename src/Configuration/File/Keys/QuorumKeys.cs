@@ -41,6 +41,7 @@ internal static class QuorumKeys
             DefaultText = "required without `fingerprint`",
             RangeText = "a PEM file",
             Effective = static c => FindWitnessFiles(c)?.Authorities ?? "none",
+            IsLocal = true,
         },
         new("certificate_file", AnyText)
         {
@@ -48,6 +49,7 @@ internal static class QuorumKeys
             DefaultText = "required without `fingerprint`",
             RangeText = "a PEM file",
             Effective = static c => FindWitnessFiles(c)?.Certificate ?? "none",
+            IsLocal = true,
         },
         new("key_file", AnyText)
         {
@@ -55,6 +57,7 @@ internal static class QuorumKeys
             DefaultText = "required without `fingerprint`",
             RangeText = "a PEM file",
             Effective = static c => FindWitnessFiles(c)?.Key ?? "none",
+            IsLocal = true,
         },
         new("fingerprint", AnyText)
         {
@@ -62,12 +65,14 @@ internal static class QuorumKeys
                 + "files.",
             RangeText = "64 lower-case hexadecimal digits",
             Effective = static c => c.Quorum.Witness?.Enrollment?.Fingerprint,
+            IsLocal = true,
         },
         new("key_id", Number(1, 255))
         {
             Meaning = "The cluster key from which the nodes derive their certificates for that witness.",
             DefaultText = "required with `fingerprint`",
             Effective = static c => (long?)c.Quorum.Witness?.Enrollment?.KeyId,
+            IsLocal = true,
         },
         new("timeout", Duration(FromMilliseconds(500), FromMinutes(5)))
         {
@@ -82,12 +87,14 @@ internal static class QuorumKeys
             RangeText = "up to 16 commands with absolute paths. Each is one string, split at spaces and run without a shell.",
             MayHoldSecrets = true,
             Effective = static c => c.Quorum.Witness?.Heuristics.Commands.Select(static words => string.Join(' ', words)),
+            IsLocal = true,
         },
         new("heuristics_timeout", Duration(FromMilliseconds(100), FromMinutes(2)))
         {
             Meaning = "A heuristics command that takes longer has failed.",
             Default = FromSeconds(5),
             Effective = static c => c.Quorum.Witness?.Heuristics.Timeout,
+            IsLocal = true,
         },
         new("tie_breaker", TieBreaker)
         {

@@ -1,5 +1,6 @@
 using Membership.Cli.Configuration;
 using Membership.Cli.Problems;
+using Membership.Configuration;
 using Membership.Text;
 using Membership.V1;
 
@@ -20,18 +21,25 @@ internal static class ClusterFindings
     /// <summary>Reports configuration drift: differences between the configuration file and the running daemon.</summary>
     public static DoctorFinding CheckConfigurationDrift(ReloadResponse response)
     {
-        if (response.Mistakes.Count > 0)
+        if (response.Mistakes.Where(static each => each.Kind != MistakeKind.PendingEdit).ToList() is [var first, ..] errors)
             return DoctorFinding.Critical(
                 "drift",
-                $"the daemon's configuration file now has {Plural.Format(response.Mistakes.Count, "error")}; "
-                + $"line {response.Mistakes[0].Line}: {response.Mistakes[0].Message}",
-                "run mbr config check and fix the file; the daemon cannot restart with it");
+                $"the daemon's {(first.Kind == MistakeKind.KeyFile ? "key" : "configuration")} file now has "
+                + $"{Plural.Format(errors.Count, "error")}; {(first.Line > 0 ? $"line {first.Line}: " : "")}{first.Message}",
+                response.StartsFromCopy
+                    ? $"correct the error; {ApplyAdvice.AfterError(first.Kind, response.HowToApply)}; "
+                      + "until then, the daemon restarts with the committed files"
+                    : "run mbr config check and fix the file; the daemon cannot restart with it");
+        if (response.Mistakes.Count > 0 || (response.PendingEdit && response.Differences.Count > 0))
+            return DoctorFinding.Warning(
+                "drift", "the configuration file has a change that was not applied", ApplyAdvice.ForOwnFile(response.HowToApply));
         if (response.Differences.Count == 0)
             return DoctorFinding.Ok("drift", "the active configuration matches the configuration file");
         var names = string.Join(", ", response.Differences.Select(static each => each.What));
         var steps = RestartAdvice.ListInstructions(response.Differences);
-        if (response.Differences.Any(static each => !each.NeedsRestart))
-            steps = steps.Prepend("copy the same file to all nodes, then run this once on any node: mbr config reload");
+        // A reload takes a new key file on a managed node too.
+        if (response.Differences.Where(static each => !each.NeedsRestart).ToList() is [_, ..] changes)
+            steps = steps.Prepend(ApplyAdvice.ForOwnFile(changes is [{ What: "keys" }] ? ApplyMethod.Reload : response.HowToApply));
         return DoctorFinding.Warning(
             "drift", $"the configuration file differs from the active configuration: {names}", string.Join("; ", steps));
     }

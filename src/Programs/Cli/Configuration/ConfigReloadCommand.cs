@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Membership.Cli.Problems;
 using Membership.Client;
+using Membership.Configuration;
 using Membership.Text;
 using Membership.V1;
 
@@ -126,10 +127,12 @@ internal static class ConfigReloadCommand
     private static async Task ThrowUnlessCommittedAsync(
         CommandContext context, MembershipClient daemon, ReloadResponse response, TimeSpan limit, CancellationToken cancellationToken)
     {
+        if (response.Mistakes is [{ Kind: MistakeKind.PendingEdit }, ..])
+            throw new CliException(ErrorCatalogue.ReloadOfPendingEdit);
         if (response.Mistakes is [var first, ..])
             throw new CliException(ErrorCatalogue.InvalidConfiguration,
                 ("count", Plural.Format(response.Mistakes.Count, "error")), ("place", FormatLocation(first)),
-                ("problem", first.Message.TrimEnd('.')));
+                ("problem", first.Message.TrimEnd('.')), ("remedy", ApplyAdvice.AfterError(first.Kind, response.HowToApply)));
         if (!response.Applied)
             throw new CliException(ErrorCatalogue.ReloadRefused);
         if (response.Cluster is null)
@@ -140,7 +143,7 @@ internal static class ConfigReloadCommand
         if (!response.Cluster.Settled)
             throw new CliException(
                 ErrorCatalogue.ReloadTimedOut, ("limit", DurationAndSizeText.FormatDuration(limit)),
-                ("state", response.Cluster.State.TrimEnd('.')));
+                ("state", response.Cluster.State.TrimEnd('.')), ("remedy", ApplyAdvice.ForDifferingFiles(response.HowToApply)));
     }
 
     // Line 0 means that the error has no position, for example because the file could not be read.

@@ -300,7 +300,10 @@ internal sealed class ResourceFormatter(ResourceTable table)
         var noMemberHasActiveSection = table.Nodes.Count(static node => node.SectionDiffers) > 1
             && table.Nodes.All(static node => node.SectionDiffers || !node.Present);
         AddNodeWarning(screen, static node => node.SectionDiffers, (names, has, _) =>
-            $"{names} {has} {(noMemberHasActiveSection ? "different `resources:` sections" : "a `resources:` section that differs from the active one")}. A section takes effect when all members have it. Copy the correct file to each node, then run once: mbr config reload");
+            $"{names} {has} "
+            + (noMemberHasActiveSection ? "different `resources:` sections" : "a `resources:` section that differs from the active one")
+            + ". A section takes effect when all members have it. Run mbr config apply on the node with the correct file. "
+            + "In a manual setup, copy that file to each node, then run once: mbr config reload");
         // A node without the section may not need a keeper yet.
         AddNodeWarning(screen, static node => node.KeeperMissing && !node.SectionDiffers, static (names, has, location) =>
             $"{names} {has} no responding keeper and cannot start resources. On {location}: systemctl start membership-keeper");

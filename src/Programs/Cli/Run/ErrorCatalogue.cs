@@ -247,12 +247,12 @@ internal static partial class ErrorCatalogue
     public static readonly ErrorEntry ReloadTimedOut = new("MB1312", ExitCode.TimedOut,
         "the new configuration is not active after {limit}: {state}",
         "a configuration takes effect when all members have read the same file; until then the cluster keeps its current configuration",
-        "copy the file to the nodes named above and run mbr config reload again; mbr config diff compares the nodes' files");
+        "compare the nodes' files with mbr config diff; {remedy}");
 
     public static readonly ErrorEntry InvalidConfiguration = new("MB1313", ExitCode.Configuration,
         "the daemon's configuration file has {count}, the first {place}: {problem}",
         "nothing was applied on any node; the cluster keeps its current configuration",
-        "fix the file, copy it to all nodes, then run mbr config reload again");
+        "correct the error; {remedy}");
 
     public static readonly ErrorEntry DaemonReloadsKeysOnly = new("MB1314", ExitCode.Failed,
         "the daemon on {node} (version {version}) reloaded only keys and roles",
@@ -309,6 +309,11 @@ internal static partial class ErrorCatalogue
         "still waiting after {limit}: {detail}",
         "the change was committed and stays; a drained server keeps its connections and persistent clients for as long as they are active",
         "wait longer with --wait, or break the remaining connections with mbr balancer disable");
+
+    public static readonly ErrorEntry ReloadOfPendingEdit = new("MB1325", ExitCode.Configuration,
+        "nothing was reloaded: the configuration file has a pending edit",
+        "a managed node reloads the committed version, and takes an edit only when all nodes have checked it",
+        "to keep the edit, run mbr config apply on this node; to discard it, see mbr config rollback --help");
 
     public static readonly ErrorEntry SlowReaderDisconnected = new("MB1501", ExitCode.Failed,
         "disconnected by the daemon: this reader was too slow ({detail})",

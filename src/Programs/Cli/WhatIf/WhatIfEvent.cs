@@ -1,5 +1,6 @@
 using Google.Protobuf;
 using Membership.Cli.Resources;
+using Membership.Text;
 using Membership.V1;
 
 namespace Membership.Cli.WhatIf;
@@ -24,6 +25,14 @@ internal sealed record WhatIfEvent(Supposition Request, string Title, string? Co
                 .Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
                 .Select(each => Parse(each, table)),
         ];
+
+    /// <summary>Adds the command that applies a file, which depends on the daemon's answer.</summary>
+    public WhatIfEvent WithAdvice(ApplyMethod method) => Request.File is not { Name: var name } ? this : this with
+    {
+        Command = method == ApplyMethod.Apply
+            ? $"mbr config apply {Printable.QuoteForShell(name)}"
+            : "mbr config reload   # after copying the file to every node",
+    };
 
     private static WhatIfEvent Parse(string text, ResourceTable table)
     {
@@ -80,8 +89,7 @@ internal sealed record WhatIfEvent(Supposition Request, string Title, string? Co
         try
         {
             var file = new SupposedFile { Name = name, Yaml = ByteString.CopyFrom(System.IO.File.ReadAllBytes(name)) };
-            return new WhatIfEvent(
-                new Supposition { File = file }, $"all nodes use {name}", "mbr config reload   # after copying the file to every node");
+            return new WhatIfEvent(new Supposition { File = file }, $"all nodes use {name}");
         }
         catch (Exception unreadable) when (unreadable is IOException or UnauthorizedAccessException or ArgumentException)
         {

@@ -6,8 +6,8 @@ namespace Membership.Daemon.Configuration;
 
 /// <summary>Holds the configuration that the daemon currently uses.</summary>
 /// <remarks>
-/// May be read on any thread. The value is replaced atomically on the ring thread, so each ring event is described with the node list that
-/// it refers to.
+/// May be read on any thread. Only the driver replaces the value, on the ring thread, so each ring event is described with the node list
+/// that it refers to.
 /// </remarks>
 internal sealed class CurrentConfiguration
 {

@@ -27,12 +27,6 @@ internal abstract record ReviewResult
 /// <summary>Decides whether this node accepts a proposed version of the configuration. Changes nothing.</summary>
 internal sealed class BundleReview(DaemonContext node, ManagedDirectory directory, ConfigurationReloader reload, BundleStore store)
 {
-    /// <summary>
-    /// The settings that nodes need in common in order to form a ring. A node that restarted or was absent during a change of one of them
-    /// could never join again.
-    /// </summary>
-    private static readonly string[] ManualSettings = ["cluster", "ring", "link_policy", "link_priorities", "datagram_max", "key_file"];
-
     private readonly ConcurrentDictionary<string, IReadOnlyList<NodeConfiguration>> _nodesByDigest = [];
 
     /// <summary>Checks the content as this node's own file.</summary>
@@ -50,7 +44,7 @@ internal sealed class BundleReview(DaemonContext node, ManagedDirectory director
             ?? CheckSecretNames(file, content)
             ?? CheckAbsentNodes(file)
             ?? nodes.CheckReusedIds(id => ListFormerNodes().FirstOrDefault(each => each.Id == id))
-            ?? NextStartReview.FindRefusal(file, node.Identity.Self, reload.LastValidFile)
+            ?? NextStartReview.FindRefusal(file, node.Identity.Self, reload.Offered)
             ?? await CheckQuorumAsync(file, cancellationToken)
             ?? await CheckPrerequisitesAsync(result, content)
             ?? await WitnessTrial.FindRefusalAsync(
@@ -76,7 +70,7 @@ internal sealed class BundleReview(DaemonContext node, ManagedDirectory director
             : []));
 
     private static string? CheckManualSettings(Proto.ReloadResponse changes) =>
-        changes.Differences.FirstOrDefault(static each => ManualSettings.Contains(each.What.Split('.')[0])) is { } change
+        changes.Differences.FirstOrDefault(static each => ConfigurationKeys.IsManual(each.What)) is { } change
             ? $"{change.What} cannot be changed from one node, because a node that restarts or is absent could not join again. "
               + "On each node, run mbr cluster unmanage, change the file, restart the daemon, and run mbr cluster manage."
             : null;
@@ -118,7 +112,7 @@ internal sealed class BundleReview(DaemonContext node, ManagedDirectory director
     {
         var missing = await HostPrerequisites.ListMissingAsync(proposed, node.LocalNodeId, content.Secrets.Keys);
         if (missing.Count == 0) return null;
-        var present = await ConfigurationCheck.CheckAsync(directory.ConfigurationFile, reload.LastValidFile.FileContent, null);
+        var present = await ConfigurationCheck.CheckAsync(directory.ConfigurationFile, reload.Offered.FileContent, null);
         return missing.Except(await HostPrerequisites.ListMissingAsync(present, node.LocalNodeId, [])).FirstOrDefault();
     }
 }

@@ -4,7 +4,7 @@ using Membership.Daemon.Views;
 namespace Membership.Daemon.Distribution;
 
 /// <summary>Creates and deletes the copy from which the daemon starts. Polls, because opting in or out sends no signal.</summary>
-internal sealed class CommittedFilesLoop(DaemonContext node, ConfigurationSource source, ConfigurationReloader reload, TimeProvider time)
+internal sealed class CommittedFilesLoop(DaemonContext node, ConfigurationFiles source, ConfigurationReloader reload, TimeProvider time)
     : IDaemonModule
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
@@ -26,7 +26,7 @@ internal sealed class CommittedFilesLoop(DaemonContext node, ConfigurationSource
                 // The first write waits for the first tick too, so that a hung disk cannot delay the start of other modules.
                 await timer.WaitForNextTickAsync(cancellationToken);
                 Try(() => source.Follow(
-                    reload.LastValidFile.FileContent, () => reload.Keys, node.QuorumHistory.Current?.State.IsQuorate == true));
+                    reload.Offered.FileContent, () => reload.Keys, node.QuorumHistory.Current?.State.IsQuorate == true));
             }
         }
         catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)

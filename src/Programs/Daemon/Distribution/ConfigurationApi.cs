@@ -17,7 +17,7 @@ namespace Membership.Daemon.Distribution;
 /// <summary>Implements ConfigurationService (proto/membership/v1/configuration.proto).</summary>
 internal sealed class ConfigurationApi(
     DaemonContext node,
-    ConfigurationSource source,
+    ConfigurationFiles source,
     BundleStore store,
     BundleReview review,
     LocalEdits edits,
@@ -133,7 +133,7 @@ internal sealed class ConfigurationApi(
     /// <summary>Returns true if all members have installed the desired version and agreed on its nodes and resources.</summary>
     private bool IsActive(MembershipNode ring)
     {
-        var (file, members) = (reload.LastValidFile, ring.Distribution.Members);
+        var (file, members) = (reload.Offered, ring.Distribution.Members);
         return members.Count == ring.View?.Members.Count && members.Values.All(static member => member.IsInstalled)
             && ring.Configuration.Active == file.VoterSet && ring.Configuration.Upcoming.Count == 0
             && file.Nodes.All(each => node.CurrentConfiguration.Value.FindNode(each.Id)?.Votes == each.Votes)

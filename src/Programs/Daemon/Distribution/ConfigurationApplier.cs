@@ -16,7 +16,7 @@ namespace Membership.Daemon.Distribution;
 /// <summary>Turns an operator's file into a bundle, describes its consequences, and has the cluster commit it.</summary>
 internal sealed class ConfigurationApplier(
     DaemonContext node,
-    ConfigurationSource source,
+    ConfigurationFiles source,
     DistributionQueue queue,
     BundleStore store,
     BundleReview review,
@@ -122,7 +122,7 @@ internal sealed class ConfigurationApplier(
         // After mbr cluster manage, the installed file may differ from the one in the bundle.
         var previous = desired is not null && InstalledVersion.DigestOf(desired.File) == installed?.FileDigest
             ? desired.File
-            : reload.LastValidFile.FileContent;
+            : reload.Offered.FileContent;
         var changedSecrets = content.ListSecretsChangedFrom(desired).ToList();
         return new Proto.ApplyConfigurationResponse
         {

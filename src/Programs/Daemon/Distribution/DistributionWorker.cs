@@ -13,7 +13,7 @@ namespace Membership.Daemon.Distribution;
 /// <summary>Performs the node's <see cref="DistributionTask"/>s, one at a time. An unmanaged node writes nothing.</summary>
 internal sealed class DistributionWorker(
     DaemonContext node,
-    ConfigurationSource source,
+    ConfigurationFiles source,
     DistributionQueue queue,
     BundleStore store,
     BundleReview review,
@@ -114,7 +114,7 @@ internal sealed class DistributionWorker(
     /// <summary>Stores the loaded file, so that the first apply of a new or rebuilt cluster can be rolled back.</summary>
     private void SaveOriginalFiles(ulong version)
     {
-        var original = new Bundle(BundledSecrets.Collect(reload.LastValidFile).Pack());
+        var original = new Bundle(BundledSecrets.Collect(reload.Offered).Pack());
         store.Save(original, new DesiredVersion(version, original.Digest, ""));
     }
 

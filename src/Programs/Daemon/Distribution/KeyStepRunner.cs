@@ -9,7 +9,7 @@ namespace Membership.Daemon.Distribution;
 
 /// <summary>Carries out this node's part in a key rotation, one step at a time.</summary>
 internal sealed class KeyStepRunner(
-    DaemonContext node, ConfigurationSource source, IConfigurationInstaller installer, ConfigurationReloader reload) : IDisposable
+    DaemonContext node, ConfigurationFiles source, IConfigurationInstaller installer, ConfigurationReloader reload) : IDisposable
 {
     private KeySealer? _sealer;   // from the survey to the next step
 
@@ -58,7 +58,7 @@ internal sealed class KeyStepRunner(
 
         // A reload that overlapped the previous step may have loaded the file from before it.
         ClusterKey[] present = [.. reload.Keys.UnionBy(ReadFile().Select(static key => key with { Active = false }), static key => key.Id)];
-        var witnessKeyIds = new[] { node.CurrentConfiguration.Value, reload.LastValidFile }
+        var witnessKeyIds = new[] { node.CurrentConfiguration.Value, reload.Offered }
             .Select(static each => each.Quorum.Witness?.Enrollment?.KeyId).OfType<byte>().ToList();
         if (KeyRingChange.Apply(present, step, secret, witnessKeyIds) is not { } keys) return "its key file was changed meanwhile";
         var (text, errors) = (KeyFile.Format(keys), new ConfigurationErrorList(reload.KeyFilePath));
@@ -72,5 +72,5 @@ internal sealed class KeyStepRunner(
     }
 
     /// <summary>A damaged key file has no keys. The rotation replaces it.</summary>
-    private IReadOnlyList<ClusterKey> ReadFile() => ConfigurationReloader.ReadKeys(reload.KeyFilePath, out _) ?? [];
+    private IReadOnlyList<ClusterKey> ReadFile() => ConfigurationFiles.ReadKeys(reload.KeyFilePath, out _) ?? [];
 }

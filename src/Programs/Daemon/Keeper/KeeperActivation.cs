@@ -1,5 +1,4 @@
 using Membership.Configuration;
-using Membership.Daemon.Configuration;
 using Membership.Daemon.Reconfiguration;
 using Membership.Daemon.Ring;
 
@@ -17,7 +16,7 @@ internal sealed class KeeperActivation : IKeeperActivation
     private static readonly TimeSpan ReportTimeout = TimeSpan.FromSeconds(30);
 
     private readonly RingHost _host;
-    private readonly CurrentConfiguration _current;
+    private readonly Action<ClusterConfiguration> _adoptDevices;
     private readonly LocalKeeper _keeper;
     private readonly Func<KeeperFiles> _openDirectory;
     private readonly Func<ClusterConfiguration, KeeperSession> _createSession;
@@ -26,12 +25,13 @@ internal sealed class KeeperActivation : IKeeperActivation
     private readonly TaskCompletionSource _completed = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     /// <param name="startup">The file at startup. If it needs a keeper, <paramref name="keeper"/> must have the keeper's files.</param>
+    /// <param name="adoptDevices">Makes the fence devices and watchdogs of a file active. Called on the ring thread.</param>
     /// <param name="openDirectory">Locks the keeper directory, or throws <see cref="DaemonStartException"/>.</param>
     public KeeperActivation(
-        RingHost host, ClusterConfiguration startup, CurrentConfiguration current, LocalKeeper keeper,
+        RingHost host, ClusterConfiguration startup, Action<ClusterConfiguration> adoptDevices, LocalKeeper keeper,
         Func<KeeperFiles> openDirectory, Func<ClusterConfiguration, KeeperSession> createSession)
     {
-        (_host, _current, _keeper, _openDirectory, _createSession) = (host, current, keeper, openDirectory, createSession);
+        (_host, _adoptDevices, _keeper, _openDirectory, _createSession) = (host, adoptDevices, keeper, openDirectory, createSession);
         if (startup.NeedsKeeper) _requested.SetResult(new Request(startup, null));
         if (startup.Resources.Count > 0) _completed.SetResult();   // the cluster itself waits for the keeper of such a node
     }
@@ -91,7 +91,7 @@ internal sealed class KeeperActivation : IKeeperActivation
     private void Attach(ClusterConfiguration file, KeeperFiles opened)
     {
         _keeper.Attach(opened);
-        _current.Value = _current.Value.WithFencingFrom(file);   // so that the handshake arms the file's watchdog
+        _adoptDevices(file);   // so that the handshake arms the file's watchdog
     }
 
     /// <param name="Opened">The keeper's files, or null if <see cref="LocalKeeper"/> has had them since startup.</param>

@@ -1,6 +1,5 @@
 using System.Runtime.InteropServices;
 using Membership.Configuration;
-using Membership.Daemon.Reconfiguration;
 using Membership.KeeperContract;
 using Membership.Linux;
 
@@ -16,11 +15,12 @@ internal static class BridgeWait
     private static readonly TimeSpan RecheckInterval = TimeSpan.FromSeconds(1);
 
     /// <summary>Returns when the node may start, with its bridge if it has waited for one, or when the daemon is to exit.</summary>
+    /// <param name="readFile">Reads the file from which the daemon would start now.</param>
     /// <exception cref="DaemonStartException">The mark cannot be read, or the socket cannot be created.</exception>
-    public static async Task<(TiedBridge? Bridge, bool IsStopped)> RunAsync(CommandLine commandLine)
+    public static async Task<(TiedBridge? Bridge, bool IsStopped)> RunAsync(CommandLine commandLine, Func<ConfigurationResult> readFile)
     {
         var mark = new BridgeMark(commandLine.StateDirectory);
-        if (ReadConfigurationIfWaiting(commandLine, mark) is not { } configuration) return (null, false);
+        if (ReadConfigurationIfWaiting(readFile, mark) is not { } configuration) return (null, false);
         using var stop = new CancellationTokenSource();
         using var term = Signals.Register(PosixSignal.SIGTERM, stop.Cancel);
         using var interrupt = Signals.Register(PosixSignal.SIGINT, stop.Cancel);
@@ -39,7 +39,7 @@ internal static class BridgeWait
         while (await Task.WhenAny(accepting, Task.Delay(RecheckInterval, TimeProvider.System)) != accepting)
         {
             manager.NotifyAlive();
-            if (ReadConfigurationIfWaiting(commandLine, mark) is not null) continue;
+            if (ReadConfigurationIfWaiting(readFile, mark) is not null) continue;
             await stop.CancelAsync();
             await ((Task)accepting).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             return (accepting.IsCompletedSuccessfully ? await accepting : null, false);
@@ -49,13 +49,12 @@ internal static class BridgeWait
     }
 
     /// <summary>A daemon with resources of its own does not wait. An invalid file is left to the ordinary start.</summary>
-    private static ClusterConfiguration? ReadConfigurationIfWaiting(CommandLine commandLine, BridgeMark mark)
+    private static ClusterConfiguration? ReadConfigurationIfWaiting(Func<ConfigurationResult> readFile, BridgeMark mark)
     {
         try
         {
             if (!mark.Exists) return null;
-            var files = StartupFiles.Choose(commandLine.ConfigFile, commandLine.StateDirectory);
-            if (files.ReadConfiguration(commandLine.NodeName).Configuration is not { } file) return null;
+            if (readFile().Configuration is not { } file) return null;
             if (file.Resources.Count == 0 && mark.IsProgramInstalled) return file;
             mark.Delete();
             return null;

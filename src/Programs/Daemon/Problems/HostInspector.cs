@@ -5,7 +5,7 @@ using Membership.Grpc.Tls;
 namespace Membership.Daemon.Problems;
 
 /// <summary>
-/// Polls local state that sends no notifications, such as the configuration file and the witness certificate, so that problems are found
+/// Polls local state that sends no notifications, such as the free space and the witness certificate, so that problems are found
 /// before they matter. Thread-safe.
 /// </summary>
 /// <param name="file">The path of the configuration file.</param>
@@ -16,9 +16,6 @@ internal sealed class HostInspector(string file, string stateDirectory, TimeProv
     private readonly Lock _gate = new();
     private readonly FenceAgentMetadataCache _agents =
         new(static agent => FenceAgentMetadataQuery.QueryAsync(agent, FenceAgentMetadataQuery.Timeout), time);
-    private (DateTime Written, long Length) _fileStamp;
-    private ConfigurationResult? _parsedConfiguration;
-    private string? _configurationText;
     private (TlsFiles Files, TlsCredentials Read)? _witnessCredentials;
 
     /// <summary>The free space in the state directory as a level: 0 is unknown, 1 is full, 2 is low and 3 is sufficient.</summary>
@@ -44,31 +41,12 @@ internal sealed class HostInspector(string file, string stateDirectory, TimeProv
     {
         lock (_gate)
         {
-            RereadConfigurationIfChanged();
-            return new HostFacts(
-                stateDirectory, _parsedConfiguration is { Errors: [var first, ..] } ? first : null,
-                _parsedConfiguration?.Configuration?.ResourcesDigest, GetWitnessCertificateTimeLeft(activeConfiguration))
+            return new HostFacts(stateDirectory, GetWitnessCertificateTimeLeft(activeConfiguration))
             {
-                Configuration = _parsedConfiguration?.Configuration,
-                ConfigurationText = _configurationText,
                 IsConfigReadableByOthers = FenceConfigurationReview.IsReadableByOthers(file),
                 FenceAgentMetadata = _agents.GetResults(activeConfiguration),
             };
         }
-    }
-
-    /// <summary>
-    /// Rereads the configuration file if it has changed. An error is reported for as long as the file contains it, even while someone is
-    /// still editing.
-    /// </summary>
-    private void RereadConfigurationIfChanged()
-    {
-        var fileInfo = new FileInfo(file);
-        var stamp = fileInfo.Exists ? (fileInfo.LastWriteTimeUtc, fileInfo.Length) : default;
-        if (_parsedConfiguration is not null && stamp == _fileStamp) return;
-        (_fileStamp, _parsedConfiguration) = (stamp, ConfigurationCheck.Read(file));
-        _configurationText =
-            _parsedConfiguration.Configuration is { } configuration ? EffectiveConfiguration.FormatForComparison(configuration) : null;
     }
 
     private TimeSpan? GetWitnessCertificateTimeLeft(ClusterConfiguration activeConfiguration)

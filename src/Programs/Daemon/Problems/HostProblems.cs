@@ -122,39 +122,39 @@ internal static class HostProblems
 
     private static IEnumerable<Problem> DetectConfigurationProblems(ProblemFacts facts)
     {
-        var self = facts.Self.Name;
-        if (facts.Host.ConfigurationError is { } error)
+        var (self, state) = (facts.Self.Name, facts.ConfigurationState);
+        if (state.FileError is { } error)
         {
             var location = error.Line > 0 ? string.Create(CultureInfo.InvariantCulture, $" on line {error.Line}") : "";
             var text = error.Path.Length > 0 ? $"{error.Path} {error.Text}" : error.Text;
             yield return new Problem(
                 ProblemKind.ConfigurationFileError, self,
                 $"The configuration file of {self} has an error{location}, so "
-                + $"{(facts.NextStart.StartsFromCopy ? "it cannot be applied" : "its daemon would fail to restart")}: {text.TrimEnd('.')}.",
+                + $"{(state.StartsFromCopy ? "it cannot be applied" : "its daemon would fail to restart")}: {text.TrimEnd('.')}.",
                 $"Fix {error.File} on {self}.")
             { SuggestedCommand = $"mbr config check {error.File}", NodeToRunCommandOn = self };
         }
-        else if (facts.NextStart.PendingEdit is not null || facts is { IsManaged: true, IsReloadNeeded: true })
+        else if (state.PendingEdit is not null || state is { HowToApply: ApplyMethod.Apply, IsReloadNeeded: true })
             yield return new Problem(
                 ProblemKind.ConfigurationNotApplied, self,
-                $"{facts.NextStart.PendingEdit ?? "The configuration file"} on {self} has a change that was not applied.",
+                $"{state.PendingEdit ?? "The configuration file"} on {self} has a change that was not applied.",
                 facts.Ring?.Distribution is { Desired.Version: var version }
                     ? $"Apply the change to the cluster, or discard it with `mbr config rollback {version} --overwrite`."
                     : "Apply the change to the cluster, or undo it.")
-            { SuggestedCommand = "mbr config apply", NodeToRunCommandOn = self, MergeKey = facts.NextStart.PendingEdit ?? "" };
+            { SuggestedCommand = "mbr config apply", NodeToRunCommandOn = self, MergeKey = state.PendingEdit ?? "" };
         else if (facts.Resources?.State is { IsPrimary: true, ConfigurationDigest: not 0 and var section }
-            && facts.Host.ResourcesDigest is { } fileDigest && fileDigest != section)
-            yield return KeeperProblems.CreateSectionMismatchProblem(self) with { MergeKey = "" };
-        else if (facts.IsReloadNeeded)
+            && state.OnDisk?.ResourcesDigest is { } fileDigest && fileDigest != section)
+            yield return KeeperProblems.CreateSectionMismatchProblem(self, state.HowToApply) with { MergeKey = "" };
+        else if (state.IsReloadNeeded)
             yield return new Problem(
                 ProblemKind.ConfigurationNotApplied, self,
                 $"The configuration file of {self} has changed, but its daemon has not reloaded it.",
                 "Make the file identical on all nodes, then reload the configuration.")
             { SuggestedCommand = "mbr config reload", MergeKey = "" };
-        if (facts.SettingsAwaitingRestart.Count > 0 && facts.Ring is { PendingConfigurationReason.IsEmpty: true })
-            yield return CreateRestartNeededProblem(self, facts.SettingsAwaitingRestart) with
+        if (state.AwaitingRestart.Count > 0 && facts.Ring is { PendingConfigurationReason.IsEmpty: true })
+            yield return CreateRestartNeededProblem(self, state.AwaitingRestart) with
             {
-                MergeKey = string.Join(' ', facts.SettingsAwaitingRestart),
+                MergeKey = string.Join(' ', state.AwaitingRestart),
             };
     }
 }

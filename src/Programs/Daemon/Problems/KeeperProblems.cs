@@ -1,3 +1,4 @@
+using Membership.Configuration;
 using Membership.Failover;
 using Membership.KeeperContract;
 using Membership.Links;
@@ -84,10 +85,11 @@ internal static class KeeperProblems
     private static IEnumerable<Problem> DetectResourcesSectionMismatch(ProblemFacts facts)
     {
         if (facts.Resources?.State is not { IsPrimary: true, NodesWithOtherConfiguration: { Count: > 0 } differing } state) return [];
-        return !facts.AwaitsMatchingResources ? differing.Select(node => CreateSectionMismatchProblem(facts.NameOf(node)))
+        var method = facts.ConfigurationState.HowToApply;
+        return !facts.AwaitsMatchingResources ? differing.Select(node => CreateSectionMismatchProblem(facts.NameOf(node), method))
             :
             [
-                CreateSectionMismatchProblem(facts.Configuration.ClusterName) with
+                CreateSectionMismatchProblem(facts.Configuration.ClusterName, method) with
                 {
                     Level = ProblemLevel.Critical,
                     Text = $"No services are running, because the resources sections in the configuration files of "
@@ -145,11 +147,13 @@ internal static class KeeperProblems
     }
 
     /// <summary>Creates the problem for a node whose configuration file has a different resources section from the active one.</summary>
-    public static Problem CreateSectionMismatchProblem(string node) => new(
+    public static Problem CreateSectionMismatchProblem(string node, ApplyMethod method) => new(
         ProblemKind.ResourcesSectionMismatch, node,
         $"The resources section in the configuration file of {node} differs from the active configuration.",
-        "Copy the correct file to all nodes, then reload the configuration.")
-    { SuggestedCommand = "mbr config reload", MergeKey = "" };
+        method == ApplyMethod.Apply
+            ? "Apply the configuration on the node that has the correct file."
+            : "Copy the correct file to all nodes, then reload the configuration.")
+    { SuggestedCommand = ApplyAdvice.GetCommand(method), MergeKey = "" };
 
     private static string AdviseOnHealth(List<string> redAttributes, string node)
     {

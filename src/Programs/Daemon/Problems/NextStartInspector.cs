@@ -8,18 +8,15 @@ using Membership.Linux;
 namespace Membership.Daemon.Problems;
 
 /// <summary>The findings of <see cref="NextStartInspector"/>.</summary>
-/// <param name="StartsFromCopy">The daemon would start from the committed configuration and keys, whatever its files contain.</param>
-/// <param name="PendingEdit">On a managed node, a file that differs from the installed version, or null.</param>
 /// <param name="KeyFileFault">Why the key file is of no use, as a sentence, or null.</param>
 /// <param name="StartError">Another reason why the daemon would not start, as a sentence, or null.</param>
-internal sealed record NextStartFacts(bool StartsFromCopy, string? PendingEdit, string? KeyFileFault, string? StartError)
+internal sealed record NextStartFacts(string? KeyFileFault, string? StartError)
 {
-    public static NextStartFacts Healthy { get; } = new(false, null, null, null);
+    public static NextStartFacts Healthy { get; } = new(null, null);
 }
 
 /// <summary>Tries the files that the daemon would need at its next start. Thread-safe.</summary>
-internal sealed class NextStartInspector(
-    NodeConfiguration self, ConfigurationSource source, ConfigurationReloader reload, LocalEdits edits)
+internal sealed class NextStartInspector(NodeConfiguration self, ConfigurationReloader reload)
 {
     private readonly Lock _gate = new();
     private (ClusterConfiguration? File, int Stamp, string? Error) _tried;
@@ -27,29 +24,12 @@ internal sealed class NextStartInspector(
     /// <summary>Returns a hash that changes when the key file is written, replaced, or gets another owner or mode.</summary>
     public int GetKeyFileStamp() => GetStamp(reload.KeyFilePath);
 
-    /// <param name="onDisk">The content of the configuration file, or null if it has errors.</param>
-    public NextStartFacts CollectFacts(ClusterConfiguration? onDisk)
-    {
-        var startsFromCopy = source.Committed is not null && !source.IsLocalStartRequested;
-        var file = startsFromCopy ? reload.LastValidFile : onDisk ?? reload.LastValidFile;
-        return new NextStartFacts(startsFromCopy, FindPendingEdit(), FindKeyFileFault(file.KeyFile), FindStartError(file));
-    }
+    /// <param name="file">The file of the next start.</param>
+    public NextStartFacts CollectFacts(ClusterConfiguration file) => new(FindKeyFileFault(file.KeyFile), FindStartError(file));
 
     private static int GetStamp(string path) => HashCode.Combine(FileStatus.Read(path), File.GetLastWriteTimeUtc(path));
 
-    private string? FindPendingEdit()
-    {
-        try
-        {
-            return source.Directory.IsManaged ? edits.FindPendingEdit() : null;
-        }
-        catch (Exception error) when (BundleStore.IsFileError(error))
-        {
-            return null;   // Unknown. An unreadable configuration file is a problem of its own.
-        }
-    }
-
-    private string? FindKeyFileFault(string path) => ConfigurationReloader.ReadKeys(path, out var errors) switch
+    private string? FindKeyFileFault(string path) => ConfigurationFiles.ReadKeys(path, out var errors) switch
     {
         null when !File.Exists(path) => $"{path} does not exist.",
         null => $"{path}: {errors[0].Text}",
@@ -76,7 +56,7 @@ internal sealed class NextStartInspector(
         {
             if (file.Api.Tcp is not null) _ = TlsCredentials.Load(file.Api.Tls);
             WitnessSetup.ValidateNodeCertificate(file, self);
-            return NextStartReview.FindRefusal(file, self, reload.LastValidFile);
+            return NextStartReview.FindRefusal(file, self, reload.Offered);
         }
         catch (Exception error) when (error is TlsFileException or DaemonStartException)
         {

@@ -14,7 +14,7 @@ internal static class NextStartProblems
         if ((facts.KeyFileError is { } refused ? $"{refused.File} {refused.Text}" : next.KeyFileFault) is not { } fault) yield break;
         yield return new Problem(
             ProblemKind.ConfigurationFileError, $"{self}:keys",
-            next.StartsFromCopy
+            facts.ConfigurationState.StartsFromCopy
                 ? $"The key file of {self} is unusable, although its daemon would start with the committed keys: {fault}"
                 : $"The daemon of {self} could not start or rejoin with its key file: {fault}",
             facts.IsManaged

@@ -28,7 +28,7 @@ internal sealed record ProblemFacts(
     ProcessMetricsSnapshot Process,
     QuorumProtoMapper Formatter)
 {
-    /// <summary>Facts about this host outside the daemon process, such as its configuration file.</summary>
+    /// <summary>Facts about this host outside the daemon process, such as its certificates.</summary>
     public HostFacts Host { get; init; } = HostFacts.Healthy;
 
     /// <summary>True if writes to the state directory do not complete in time.</summary>
@@ -37,11 +37,8 @@ internal sealed record ProblemFacts(
     /// <summary>The state of the local keeper, or null if this node needs no keeper.</summary>
     public KeeperFacts? Keeper { get; init; }
 
-    /// <summary>The names of the changed settings in the configuration file that take effect only after a daemon restart.</summary>
-    public IReadOnlyList<string> SettingsAwaitingRestart { get; init; } = [];
-
-    /// <summary>True if the configuration file has changed since the daemon last loaded it.</summary>
-    public bool IsReloadNeeded { get; init; }
+    /// <summary>What is active, offered and pending on this node, and how an edit is applied.</summary>
+    public ConfigurationState ConfigurationState { get; init; } = new(new(Configuration, Self), Configuration);
 
     /// <summary>A secret file that a resource would need on this node and that does not exist, or null.</summary>
     public string? MissingSecretFile { get; init; }
@@ -56,7 +53,7 @@ internal sealed record ProblemFacts(
     public ConfigurationError? KeyFileError { get; init; }
 
     /// <summary>True if this node has opted in to <c>mbr config apply</c>.</summary>
-    public bool IsManaged { get; init; }
+    public bool IsManaged => ConfigurationState.HowToApply == V1.ApplyMethod.Apply;
 
     /// <summary>The members that are known to have opted in, including this node.</summary>
     public IReadOnlyDictionary<NodeId, V1.ManagedNodeReport> ManagedMembers { get; init; } = new Dictionary<NodeId, V1.ManagedNodeReport>();
@@ -115,22 +112,11 @@ internal sealed record KeeperFacts(bool IsResponding, string? Version)
 
 /// <summary>The facts about this host that <see cref="HostInspector"/> collects.</summary>
 /// <param name="StateDirectory">The daemon's state directory.</param>
-/// <param name="ConfigurationError">The first error in the configuration file on disk, or null if the file is valid.</param>
-/// <param name="ResourcesDigest">
-/// The digest of the resources section in the configuration file on disk, or null if the file cannot be read.
-/// </param>
 /// <param name="WitnessCertificateLeft">
 /// The remaining lifetime of the certificate that authenticates this node to the witness, or null if there is none.
 /// </param>
-internal sealed record HostFacts(
-    string StateDirectory, ConfigurationError? ConfigurationError, ulong? ResourcesDigest, TimeSpan? WitnessCertificateLeft)
+internal sealed record HostFacts(string StateDirectory, TimeSpan? WitnessCertificateLeft)
 {
-    /// <summary>The file on disk, or null if it has errors.</summary>
-    public ClusterConfiguration? Configuration { get; init; }
-
-    /// <summary>The effective configuration in the file on disk, as text, or null if the file cannot be read.</summary>
-    public string? ConfigurationText { get; init; }
-
     /// <summary>Users other than its owner may read the configuration file.</summary>
     public bool IsConfigReadableByOthers { get; init; }
 
@@ -139,5 +125,5 @@ internal sealed record HostFacts(
         new Dictionary<string, FenceAgentQueryResult>();
 
     /// <summary>The facts of a host that has no problems.</summary>
-    public static HostFacts Healthy { get; } = new("", null, null, null);
+    public static HostFacts Healthy { get; } = new("", null);
 }

@@ -1,5 +1,4 @@
 using Membership.Configuration;
-using Membership.Daemon.Configuration;
 using Membership.Daemon.Distribution;
 using Membership.Daemon.Keeper;
 using Membership.Daemon.Metrics;
@@ -12,8 +11,7 @@ using Membership.Daemon.Views;
 namespace Membership.Daemon.Problems;
 
 /// <summary>Collects a <see cref="ProblemFacts"/> snapshot from the daemon's components.</summary>
-/// <param name="self">The configuration of the local node.</param>
-/// <param name="configuration">The active configuration.</param>
+/// <param name="driver">Provides the state of the configuration.</param>
 /// <param name="status">Fetches a snapshot from the ring thread.</param>
 /// <param name="quorumStates">Provides the quorum state.</param>
 /// <param name="process">Samples measurements of this process.</param>
@@ -21,11 +19,10 @@ namespace Membership.Daemon.Problems;
 /// <param name="formatter">Formats quorum messages and replaces node ids in them with node names.</param>
 /// <param name="registry">Provides the failed alerts.</param>
 /// <param name="reports">Provides the clock offsets of the other members, and which of them are managed.</param>
-/// <param name="reload">Provides the configuration file as it was last loaded.</param>
+/// <param name="reload">Provides the result of the last reload.</param>
 /// <param name="allowsFaults">True if this daemon allows fault injection.</param>
 internal sealed class ProblemFactsCollector(
-    NodeConfiguration self,
-    CurrentConfiguration configuration,
+    ConfigurationDriver driver,
     RingSnapshotSource<RingSnapshot> status,
     QuorumHistory quorumStates,
     ResourceHistory resources,
@@ -39,9 +36,8 @@ internal sealed class ProblemFactsCollector(
     ConfigurationReloader reload,
     bool allowsFaults)
 {
-    private readonly ConfigurationComparisonCache<bool> _isFileChanged = new();
-    private readonly ConfigurationComparisonCache<IReadOnlyList<string>> _secretFiles = new();
-    private readonly ManagedMembers _managed = new(self.Id, reports);
+    private readonly ManagedMembers _managed = new(driver.Facts.Self.Id, reports);
+    private volatile Tuple<ClusterConfiguration, string[]>? _secretFiles;
 
     /// <summary>Null if the node has no state directory.</summary>
     public DiskProbe? Disk { get; init; }
@@ -59,33 +55,28 @@ internal sealed class ProblemFactsCollector(
             (hostInspector.FreeSpaceLevel, Disk?.IsHung), keeper.IsResponding,
             keeper.IsFrozen,
             (hostInspector.ConfigurationWriteTime, hostInspector.DirectoryWriteTime, NextStart?.GetKeyFileStamp()),
-            hostInspector.CompletedAgentQueries, reload.ReloadCount, configuration.ResolvedNames,
+            hostInspector.CompletedAgentQueries, reload.ReloadCount, driver.Current.ResolvedNames,
             keeper.ScanWarnings.Aggregate(0, static (hash, remark) => HashCode.Combine(hash, remark.Name, remark.Kind)));
 
     /// <summary>Collects the current facts. Waits at most <see cref="RingSnapshotSource{T}.QueryTimeout"/> for the ring thread.</summary>
     public async Task<ProblemFacts> CollectAsync(CancellationToken cancellationToken)
     {
         var (ring, isFresh) = await status.GetAsync(cancellationToken);
-        var activeConfiguration = ring?.Configuration ?? configuration.Value;
-        var hostFacts = hostInspector.CollectFacts(activeConfiguration);
-        var directory = new Settings.ManagedDirectory(reload.LastValidFile.FilePath);
+        var (activeConfiguration, self) = (ring?.Configuration ?? driver.Current.Value, driver.Facts.Self);
+        var (state, directory) = (driver.Inspect(), driver.Files.Directory);
         var managed = _managed.Update(ManagedMembers.Describe(directory));
         return new ProblemFacts(
             activeConfiguration, self, ring, isFresh, quorumStates.Current?.State ?? ring?.Quorum, resources.Current,
             process(), formatter)
         {
-            Host = hostFacts,
+            Host = hostInspector.CollectFacts(activeConfiguration),
             IsStateDiskHung = Disk is { IsHung: true },
-            IsManaged = managed.ContainsKey(self.Id),
+            ConfigurationState = state,
             ManagedMembers = managed,
-            IsJoinUnfinished = reload.LastValidFile.FindNode(self.Id) is { Votes: 0 } && File.Exists(directory.UnfinishedSetupFile),
-            MissingSecretFile = _secretFiles.Get(self, reload.LastValidFile, file => [.. BundledSecrets.ListResourcePaths(file, self.Id)])
-                .FirstOrDefault(static path => !File.Exists(path)),
-            NextStart = NextStart?.CollectFacts(hostFacts.Configuration) ?? NextStartFacts.Healthy,
+            IsJoinUnfinished = state.Offered.FindNode(self.Id) is { Votes: 0 } && File.Exists(directory.UnfinishedSetupFile),
+            MissingSecretFile = ListSecretFiles(state.Offered).FirstOrDefault(static path => !File.Exists(path)),
+            NextStart = NextStart?.CollectFacts(state.NextStart) ?? NextStartFacts.Healthy,
             KeyFileError = reload.KeyFileError,
-            SettingsAwaitingRestart = reload.SettingsAwaitingRestart,
-            IsReloadNeeded = hostFacts.ConfigurationText is { } text
-                && _isFileChanged.Get(text, reload.LastValidFile, loaded => text != EffectiveConfiguration.FormatForComparison(loaded)),
             Keeper = keeper.IsResponding is { } answers
                 ? new KeeperFacts(answers, keeper.Version)
                 {
@@ -100,11 +91,19 @@ internal sealed class ProblemFactsCollector(
                 .Where(name => fencing.GetLastResult(name)?.UnresponsiveDevices is not null)
                 .ToDictionary(static name => name, name => fencing.GetLastResult(name)!.UnresponsiveDevices!),
             LatePowerOffs = fencing.LatePowerOffs.DelaysByNode,
-            HostNameFaults = configuration.ResolvedNames.Faults,
+            HostNameFaults = driver.Current.ResolvedNames.Faults,
             ClockOffsets = reports.ReadLatest().Where(static each => each.Value.ClockOffset is not null)
                 .ToDictionary(static each => each.Key, static each => each.Value.ClockOffset.GetValueOrDefault()),
             AlertFailures = registry.AlertFailures,
             AllowsFaultInjection = allowsFaults,
         };
+    }
+
+    /// <summary>Finding the paths parses the file, so they are kept until another file is loaded.</summary>
+    private string[] ListSecretFiles(ClusterConfiguration file)
+    {
+        if (_secretFiles is not { } known || !ReferenceEquals(known.Item1, file))
+            _secretFiles = known = new(file, [.. BundledSecrets.ListResourcePaths(file, driver.Facts.Self.Id)]);
+        return known.Item2;
     }
 }

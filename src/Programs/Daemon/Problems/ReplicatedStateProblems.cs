@@ -26,8 +26,8 @@ internal static class ReplicatedStateProblems
                     ProblemKind.StateAwaitsReplicas, name,
                     $"State {name} is down, because only absent or frozen replicas hold it: {processes}.",
                     "Let one of them continue or reconnect. If they have ended for good, give up their data with "
-                    + $"`mbr state reset {QuoteForShell(name)}`.")
-                { SuggestedCommand = $"mbr state show {QuoteForShell(name)}", ListedAfter = ListedAfter };
+                    + $"`mbr state reset {Printable.QuoteForShell(name)}`.")
+                { SuggestedCommand = $"mbr state show {Printable.QuoteForShell(name)}", ListedAfter = ListedAfter };
             }
             else if (present > 0 && present < record.Minimum)
             {
@@ -35,14 +35,10 @@ internal static class ReplicatedStateProblems
                     ProblemKind.StateLacksReplicas, name,
                     $"State {name} accepts no writes, because it has {present} of the {record.Minimum} replicas that it demands.",
                     $"Start another replica{(awaited.Count > 0 ? $", or let an absent or frozen one continue: {processes}" : "")}.")
-                { SuggestedCommand = $"mbr state show {QuoteForShell(name)}", ListedAfter = ListedAfter };
+                { SuggestedCommand = $"mbr state show {Printable.QuoteForShell(name)}", ListedAfter = ListedAfter };
             }
 
             bool IsConnected(ReplicaEntry replica) => labels.Contains(ReplicaNames.GetLabel(replica.Id));
         }
     }
-
-    private static string QuoteForShell(string name) => name.All(static each => char.IsAsciiLetterOrDigit(each) || "@/._-".Contains(each))
-        ? name
-        : $"'{name.Replace("'", "'\\''", StringComparison.Ordinal)}'";
 }

@@ -1,6 +1,5 @@
 using System.Globalization;
 using Membership.Configuration;
-using Membership.Daemon.Configuration;
 using Membership.Daemon.Views;
 using Membership.Failover;
 using Membership.Links;
@@ -10,18 +9,16 @@ using Proto = Membership.V1;
 namespace Membership.Daemon.Reconfiguration;
 
 /// <summary>Converts the cluster's active configuration and its members' files to the API's form.</summary>
-/// <param name="current">Provides the node names.</param>
 /// <param name="views">Provides the current members.</param>
-/// <param name="reload">Provides the local configuration file.</param>
-internal sealed class ConfigurationProtoMapper(CurrentConfiguration current, ViewHistory views, ConfigurationReloader reload)
+internal sealed class ConfigurationProtoMapper(ConfigurationDriver driver, ViewHistory views)
 {
     /// <summary>Builds the response, with one entry for each configured or present node in id order.</summary>
     /// <param name="state">The state of the nodes, votes, quorum and timing settings.</param>
     /// <param name="resources">The state of the resources section, which is agreed on separately.</param>
     public Proto.GetConfigurationResponse ToProto(ClusterConfigurationState state, FailoverState resources)
     {
-        var active = CanonicalConfigurationParser.Parse(reload.LastValidFile, state.Active.ClusterConfigurationText, out _)
-            ?? current.Value;
+        var active = CanonicalConfigurationParser.Parse(driver.Offered, state.Active.ClusterConfigurationText, out _)
+            ?? driver.Current.Value;
         SortedSet<NodeId> members = [.. views.LastRegularView?.View.Members.Select(static member => member.Node) ?? []];
         var response = new Proto.GetConfigurationResponse { Digest = FormatDigest(active) };
         foreach (var node in active.Nodes.Select(static node => node.Id).Union(members).Order())
@@ -52,17 +49,17 @@ internal sealed class ConfigurationProtoMapper(CurrentConfiguration current, Vie
 
     private string DescribePendingChange(ClusterConfigurationState state, FailoverState resources, Proto.GetConfigurationResponse response)
     {
-        if (state.WaitReason.Length > 0) return state.WaitExplanation.Format(current.NameOf);
+        if (state.WaitReason.Length > 0) return state.WaitExplanation.Format(driver.Current.NameOf);
         if (state.Upcoming.Count > 0) return "the configuration change is in progress";
         string[] old = [.. response.Files.Where(static file => file.State == Proto.NodeFileState.Old).Select(static file => file.Name)];
         if (old.Length == 0)
         {
-            var names = string.Join(", ", resources.NodesWithOtherConfiguration.Select(node => current.NameOf(node) ?? $"node {node}"));
+            var names = string.Join(
+                ", ", resources.NodesWithOtherConfiguration.Select(node => driver.Current.NameOf(node) ?? $"node {node}"));
+            var advice = ApplyAdvice.ForDifferingFiles(driver.Inspect().HowToApply);
             return resources.ConfigurationDigest == 0
-                ? $"no resources are active, because the resources sections of {names} differ; copy the correct file to each node, "
-                  + $"then run once: mbr config reload"
-                : $"the resources section of {names} differs from the active one; copy the correct file to each node, then run once: "
-                  + $"mbr config reload";
+                ? $"no resources are active, because the resources sections of {names} differ; {advice}"
+                : $"the resources section of {names} differs from the active one; {advice}";
         }
 
         return old.Length == 1
@@ -73,7 +70,7 @@ internal sealed class ConfigurationProtoMapper(CurrentConfiguration current, Vie
     private Proto.NodeFile ToNodeFile(
         NodeId node, bool isMember, MemberConfigurationFile? file, VoterSet active, ClusterConfiguration activeConfiguration)
     {
-        var result = new Proto.NodeFile { Node = node.Value, Name = current.GetDisplayName(node) };
+        var result = new Proto.NodeFile { Node = node.Value, Name = driver.Current.GetDisplayName(node) };
         result.State = !isMember ? Proto.NodeFileState.Absent
             : file is null ? Proto.NodeFileState.Old
             : file.Problem.Length > 0 ? Proto.NodeFileState.Unreadable
@@ -81,7 +78,7 @@ internal sealed class ConfigurationProtoMapper(CurrentConfiguration current, Vie
             : Proto.NodeFileState.Differs;
         if (file is null) return result;
         result.Problem = file.Problem;
-        if (CanonicalConfigurationParser.Parse(reload.LastValidFile, file.File.ClusterConfigurationText, out _)
+        if (CanonicalConfigurationParser.Parse(driver.Offered, file.File.ClusterConfigurationText, out _)
             is not { } memberConfiguration)
             return result;
         result.Digest = FormatDigest(memberConfiguration);

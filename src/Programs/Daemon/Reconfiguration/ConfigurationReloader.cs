@@ -3,7 +3,6 @@ using Membership.Daemon.Configuration;
 using Membership.Daemon.Ring;
 using Membership.Failover;
 using Membership.Links;
-using Membership.Quorum;
 using Proto = Membership.V1;
 
 namespace Membership.Daemon.Reconfiguration;
@@ -11,67 +10,48 @@ namespace Membership.Daemon.Reconfiguration;
 /// <summary>Describes what a reload applied without a restart.</summary>
 /// <param name="InUse">The keys now in use. A concurrent reload may have replaced them since.</param>
 /// <param name="Installed">The keys that this reload installed; null if it left the keys unchanged.</param>
-/// <param name="LastValidFile">The parsed configuration file, or its errors; null if only the keys were changed.</param>
+/// <param name="File">The parsed configuration file, or its errors; null if only the keys were changed.</param>
 internal sealed record ReloadOutcome(
-    IReadOnlyList<ClusterKey> InUse, IReadOnlyList<ClusterKey>? Installed, ConfigurationResult? LastValidFile);
+    IReadOnlyList<ClusterKey> InUse, IReadOnlyList<ClusterKey>? Installed, ConfigurationResult? File);
 
 /// <summary>
 /// Reloads the configuration and key files and reports how they differ from the running settings. On request it installs the keys and
 /// roles, and announces the file's nodes, votes, quorum and timing settings to the cluster.
 /// </summary>
 /// <param name="host">The ring thread, which receives the keys.</param>
-/// <param name="running">The configuration that the daemon started with.</param>
-/// <param name="node">The local node's name.</param>
 /// <param name="keys">The keys that the daemon started with.</param>
-/// <param name="current">The cluster's active configuration.</param>
 /// <param name="applied">Applies the other settings that can change at run time.</param>
 internal sealed class ConfigurationReloader(
-    RingHost host,
-    ClusterConfiguration running,
-    string node,
-    IReadOnlyList<ClusterKey> keys,
-    CurrentConfiguration current,
-    Action<ReloadOutcome>? applied = null)
+    RingHost host, ConfigurationDriver driver, IReadOnlyList<ClusterKey> keys, Action<ReloadOutcome>? applied = null)
 {
     private const int ErrorMessageLengthMax = 1000;   // the maximum length of one error message, in characters
 
     private IReadOnlyList<ClusterKey> _keys = keys;
-    private ClusterConfiguration? _file;   // null until the first successful reload
-    private readonly ConfigurationComparisonCache<IReadOnlyList<string>> _awaitingRestart = new();
     private int _reloadCount;
     private ConfigurationError? _keyFileError;
 
     /// <summary>Connects to the keeper before a file that needs one is announced. Null if the node runs nothing.</summary>
     public IKeeperActivation? Keeper { get; init; }
 
-    /// <summary>Supplies the configuration file. If null, the node counts as unmanaged.</summary>
-    public ConfigurationSource? Source { get; init; }
-
     /// <summary>Asks the members whether they accept a key. Returns null, or the reason why this node must not encrypt with it.</summary>
     public Func<ClusterKey, CancellationToken, Task<string?>>? OfferKey { get; init; }
 
-    /// <summary>The configuration file as of its last read without errors.</summary>
-    public ClusterConfiguration LastValidFile => Volatile.Read(ref _file) ?? running;
+    /// <inheritdoc cref="ConfigurationState.Offered"/>
+    public ClusterConfiguration Offered => driver.Offered;
 
     /// <summary>The number of times that the files have been read in order to apply them.</summary>
     public int ReloadCount => Volatile.Read(ref _reloadCount);
 
-    /// <summary>The names of the changed settings that take effect only after this daemon restarts.</summary>
-    public IReadOnlyList<string> SettingsAwaitingRestart => _awaitingRestart.Get(current.Value, LastValidFile, file =>
-    [
-        .. ListDifferences(file)
-            .Where(difference => difference.NeedsRestart && (difference.RestartOf.Length == 0 || difference.RestartOf == node))
-            .Select(static difference => difference.What),
-    ]);
-
     /// <summary>The path of the key file.</summary>
-    public string KeyFilePath => running.KeyFile;
+    public string KeyFilePath => driver.Facts.Started.KeyFile;
 
     /// <summary>Why the key file was last refused.</summary>
     public ConfigurationError? KeyFileError => Volatile.Read(ref _keyFileError);
 
     /// <summary>The keys in use.</summary>
     public IReadOnlyList<ClusterKey> Keys => Volatile.Read(ref _keys);
+
+    private CurrentConfiguration Current => driver.Current;
 
     /// <summary>
     /// Runs an operator's reload or dry run. Returns the errors, the differences and whether the files were applied. Nothing is applied if
@@ -81,18 +61,21 @@ internal sealed class ConfigurationReloader(
     public async Task<Proto.ReloadResponse> RunAsync(bool apply, CancellationToken cancellationToken)
     {
         var (file, response) = await ReadAsync(cancellationToken);
-        if (Source?.FindPendingEdit() is { } edit) response.Mistakes.Add(ToProtoError(edit));
-        var keyFile = (file.Configuration ?? running).KeyFile;
-        var keys = ReadKeys(keyFile, out var errors);
-        response.Mistakes.Add(errors.Select(ToProtoError));
+        var state = driver.Inspect();
+        (response.HowToApply, response.StartsFromCopy) = (state.HowToApply, state.StartsFromCopy);
+        response.PendingEdit = state is { PendingEdit: not null, IsFileEdited: true };
+        if (state.ReloadRefusal is { } refusal) response.Mistakes.Add(ToProtoError(refusal));
+        var keyFile = file.Configuration?.KeyFile ?? KeyFilePath;
+        var keys = ConfigurationFiles.ReadKeys(keyFile, out var errors);
+        response.Mistakes.Add(errors.Select(ToKeyError));
         if (keys is not null && await CheckKeysStillInUseAsync(keyFile, keys, cancellationToken) is { } keyInUseError)
-            response.Mistakes.Add(ToProtoError(keyInUseError));
+            response.Mistakes.Add(ToKeyError(keyInUseError));
         if (keys is not null && KeyImpact.Compare(Keys, keys) is { } difference)
         {
-            difference.NeedsRestart = keyFile != running.KeyFile;
+            difference.NeedsRestart = keyFile != KeyFilePath;
             response.Differences.Add(difference);
         }
-        if (!apply || response.Mistakes.Count > 0 || keyFile != running.KeyFile) return response;
+        if (!apply || response.Mistakes.Count > 0 || keyFile != KeyFilePath) return response;
         response.Mistakes.Add((await ApplyAsync(keys, cancellationToken)).Mistakes);
         response.Applied = response.Mistakes.Count == 0;
         return response;
@@ -109,30 +92,15 @@ internal sealed class ConfigurationReloader(
     /// <exception cref="RingStoppedException">The ring thread has stopped.</exception>
     public async Task<Proto.ReloadResponse> ApplyAsync(IReadOnlyList<ClusterKey>? keys, CancellationToken cancellationToken)
     {
-        var keyInUseError = keys is null ? null : await CheckKeysStillInUseAsync(running.KeyFile, keys, cancellationToken);
+        var keyInUseError = keys is null ? null : await CheckKeysStillInUseAsync(KeyFilePath, keys, cancellationToken);
         if (keyInUseError is not null) keys = null;
         if (keys is not null) await ReplaceKeysAsync(keys, cancellationToken);
         var (result, response) = await ReadAndActivateKeeperAsync(cancellationToken);
         applied?.Invoke(new ReloadOutcome(Keys, keys, result));
-        var file = result.Configuration;
-        if (file is not null) Volatile.Write(ref _file, file);
-        Interlocked.Increment(ref _reloadCount);
-        if (keyInUseError is not null) response.Mistakes.Add(ToProtoError(keyInUseError));
+        if (keyInUseError is not null) response.Mistakes.Add(ToKeyError(keyInUseError));
         var problem = response.Mistakes.Count == 0 ? "" : response.Mistakes[0].Message;
-        await host.InvokeAsync(
-            loop =>
-            {
-                if (file is not null)
-                {
-                    // Fence device settings need no agreement from other nodes, and the active resources are in the resource table.
-                    current.Value = current.Value.WithFencingFrom(file) with { Resources = file.Resources };
-                    // The daemon started as this node, so the node exists.
-                    loop.Node.OnPowerPlan(loop.Now, current.Value.CreateFencingPlan(running.FindNode(node)!.Id), loop);
-                }
-
-                loop.Node.OnFileRead(loop.Now, file?.VoterSet, problem, file?.Resources, loop, result.Origin);
-            },
-            cancellationToken);
+        await host.InvokeAsync(loop => driver.Offer(loop, result, problem), cancellationToken);
+        Interlocked.Increment(ref _reloadCount);
         return response;
     }
 
@@ -150,26 +118,17 @@ internal sealed class ConfigurationReloader(
 
     /// <summary>Returns an error if a file has the text that stands for a hidden password, unless the loaded file has it too.</summary>
     public ConfigurationError? FindNewPlaceholder(ConfigurationResult file) =>
-        file.MissingPassword is { } error && SecretRedactor.FindPlaceholder(running.FilePath, LastValidFile.FileContent) is null
+        file.MissingPassword is { } error && SecretRedactor.FindPlaceholder(Offered.FilePath, Offered.FileContent) is null
             ? error
             : null;
-
-    /// <summary>Reads a key file. Returns null if it has errors.</summary>
-    public static IReadOnlyList<ClusterKey>? ReadKeys(string file, out IReadOnlyList<ConfigurationError> errors)
-    {
-        var list = new ConfigurationErrorList(file);
-        var keys = KeyFile.Read(file, list);
-        errors = list.Errors;
-        return list.HasNoErrors ? keys : null;
-    }
 
     /// <summary>Returns an error if this node could not talk to a member or to the witness with the new keys.</summary>
     private async Task<ConfigurationError?> CheckKeysStillInUseAsync(
         string file, IReadOnlyList<ClusterKey> next, CancellationToken cancellationToken)
     {
-        if (current.Value.Quorum.Witness?.Enrollment?.CheckKeys(file, next) is { } witnessError) return witnessError;
+        if (Current.Value.Quorum.Witness?.Enrollment?.CheckKeys(file, next) is { } witnessError) return witnessError;
         var used = await host.InvokeAsync(static loop => loop.MemberKeyIds, cancellationToken);
-        var reason = KeyImpact.CheckDroppedKeys(Keys, next, used, current.GetDisplayName);
+        var reason = KeyImpact.CheckDroppedKeys(Keys, next, used, Current.GetDisplayName);
         if (reason is null && OfferKey is not null && KeyImpact.FindNewActiveKey(Keys, next) is { } key
             && await OfferKey(key, cancellationToken) is { } refusal)
             reason = KeyImpact.DescribeRefusedKey(key, refusal);
@@ -206,12 +165,8 @@ internal sealed class ConfigurationReloader(
 
     private ConfigurationResult ReadFile()
     {
-        var result = Source?.Read() ?? ConfigurationCheck.Read(running.FilePath);
-        if (result.Configuration is not { } file) return result;
-        ConfigurationError? objection = null;
-        var origin = Source?.FindOrigin(file.FileContent, out objection) ?? FileOrigin.Unmanaged;
-        objection ??= FindNewPlaceholder(result);
-        return objection is null ? result with { Origin = origin } : new ConfigurationResult(null, [objection], result.Warnings);
+        var result = driver.Files.ReadForReload();
+        return result.Configuration is not null && FindNewPlaceholder(result) is { } error ? new(null, [error], result.Warnings) : result;
     }
 
     /// <summary>Checks a file against the running cluster and lists its differences. Changes nothing.</summary>
@@ -225,20 +180,20 @@ internal sealed class ConfigurationReloader(
         var file = readFile();
         if (file.Configuration is { } read
             && (CheckNodeIdsUnchanged(read, members) ?? CheckWitnessChange(read, members) ?? CheckResources(read, resources)
-                ?? ProtocolVersionCheck.Check(read, LastValidFile, quorum, current.GetDisplayName)) is { } error)
+                ?? ProtocolVersionCheck.Check(read, Offered, quorum, Current.GetDisplayName)) is { } error)
             file = new ConfigurationResult(null, [error], file.Warnings);
         var response = new Proto.ReloadResponse();
         response.Mistakes.Add(file.Errors.Select(ToProtoError));
         if (file.Configuration is { } configuration)
         {
-            response.Differences.Add([.. ListDifferences(configuration), .. ListDifferences(configuration, resources)]);
-            NodeId[] voters = [.. current.Value.Nodes.Where(static each => !each.IsNonVotingMember).Select(static each => each.Id)];
+            response.Differences.Add([.. driver.ListDifferences(configuration), .. ListDifferences(configuration, resources)]);
+            NodeId[] voters = [.. Current.Value.Nodes.Where(static each => !each.IsNonVotingMember).Select(static each => each.Id)];
             NodeId[] runningNodes = [.. members, .. unknownNodes];
             string[] cautions =
             [
                 ProbeImpact.WarnOfAbsentNodes(configuration, resources, runningNodes),
                 QuorumImpact.WarnOfAbsentVoters(configuration, voters, runningNodes),
-                QuorumImpact.WarnOfLostVotes(configuration, current.Value, members),
+                QuorumImpact.WarnOfLostVotes(configuration, Current.Value, members),
                 .. SecretReferenceReview.ListLiteralValues(file),
                 .. HealthCircle.FindAll(configuration.Resources).Select(static circle => $"{circle.Text} Run: {circle.Remedy}"),
             ];
@@ -255,11 +210,11 @@ internal sealed class ConfigurationReloader(
     private ConfigurationError? CheckNodeIdsUnchanged(ClusterConfiguration file, List<NodeId> members)
     {
         var changed = file.Nodes.FirstOrDefault(each =>
-            current.Value.FindNode(each.Name) is { IsNonVotingMember: false } before && before.Id != each.Id
+            Current.Value.FindNode(each.Name) is { IsNonVotingMember: false } before && before.Id != each.Id
             && members.Contains(before.Id));
         return changed is null ? null : new ConfigurationError(file.FilePath, 0, 0, $"nodes.{changed.Name}.id",
             // The search above found this node.
-            $"is {changed.Id}, but {changed.Name} is running with id {current.Value.FindNode(changed.Name)!.Id}. Nothing was changed. "
+            $"is {changed.Id}, but {changed.Name} is running with id {Current.Value.FindNode(changed.Name)!.Id}. Nothing was changed. "
             + $"Restore the old id. To change a node's id, first remove the node from the file, reload, and stop it.");
     }
 
@@ -267,45 +222,25 @@ internal sealed class ConfigurationReloader(
         new ResourceChange(state, file.Resources).FindRefusal() is { } reason ? new(file.FilePath, 0, 0, "resources", reason) : null;
 
     private ConfigurationError? CheckWitnessChange(ClusterConfiguration file, List<NodeId> members) =>
-        members.Count > 0 && QuorumImpact.CheckWitnessReplacement(file, current.Value, members) is { } reason
+        members.Count > 0 && QuorumImpact.CheckWitnessReplacement(file, Current.Value, members) is { } reason
             ? new ConfigurationError(file.FilePath, 0, 0, "quorum.witness.address", reason)
             : null;
-
-    /// <summary>
-    /// Lists the differences between a file and the running settings. Cluster-wide settings are compared with the active configuration,
-    /// node-local ones with their startup values, and roles and the limit of leases with the last reload.
-    /// </summary>
-    private IEnumerable<Proto.ConfigurationDifference> ListDifferences(ClusterConfiguration file)
-    {
-        var now = current.Value with
-        {
-            Api = running.Api with { Roles = LastValidFile.Api.Roles, LockLeaseMax = LastValidFile.Api.LockLeaseMax },
-            Telemetry = running.Telemetry,
-            Alerts = LastValidFile.Alerts,
-            KeyFile = running.KeyFile,
-        };
-        return ConfigurationDifferences.Compare(now, file).Select(static difference =>
-        {
-            difference.NeedsRestart |= ConfigurationKeys.FindScope(difference.What) != KeyScope.Reload;
-            return difference;
-        });
-    }
 
     /// <summary>Lists the differences in resources.</summary>
     private IEnumerable<Proto.ConfigurationDifference> ListDifferences(ClusterConfiguration file, FailoverState resources)
     {
         if (resources.ConfigurationDigest == file.ResourcesDigest)
-            return ConfigurationDifferences.ComparePinnedStopTimeouts(LastValidFile.Resources, file.Resources);
+            return ConfigurationDifferences.ComparePinnedStopTimeouts(Offered.Resources, file.Resources);
         var isKnown = resources.IsPrimary || resources.ConfigurationDigest != 0;
         return ConfigurationDifferences.Compare(
             file,
-            isKnown ? [.. resources.Resources.Select(resource => WithLocalSettings(resource.Spec))] : LastValidFile.Resources,
+            isKnown ? [.. resources.Resources.Select(resource => WithLocalSettings(resource.Spec))] : Offered.Resources,
             file.Resources);
     }
 
     /// <summary>Fills in the settings that are not replicated, which each node takes from its own file.</summary>
     private ResourceSpec WithLocalSettings(ResourceSpec spec) =>
-        LastValidFile.Resources.FirstOrDefault(each => each.Name == spec.Name) is { } own
+        Offered.Resources.FirstOrDefault(each => each.Name == spec.Name) is { } own
             ? spec with
             {
                 FencesOnStopFailure = own.FencesOnStopFailure,
@@ -315,8 +250,12 @@ internal sealed class ConfigurationReloader(
             }
             : spec with { FencesOnStopFailure = spec.Exclusive };
 
+    private static Proto.ConfigurationMistake ToKeyError(ConfigurationError error) =>
+        new(ToProtoError(error)) { Kind = Proto.MistakeKind.KeyFile };
+
     private static Proto.ConfigurationMistake ToProtoError(ConfigurationError error) => new()
     {
+        Kind = error.IsPendingEdit ? Proto.MistakeKind.PendingEdit : Proto.MistakeKind.Unspecified,
         Line = (uint)error.Line,
         Column = (uint)error.Column,
         Message = Printable.Escape(

@@ -8,7 +8,7 @@ namespace Membership.Daemon.Reconfiguration;
 /// <param name="signals">Signals when to reload.</param>
 /// <param name="reload">Reads and applies the files.</param>
 /// <param name="logger">Logs the result.</param>
-internal sealed class ReloadLoop(ConfigurationSignals signals, ConfigurationReloader reload, ILogger logger)
+internal sealed class ReloadLoop(ConfigurationSignals signals, ConfigurationDriver driver, ConfigurationReloader reload, ILogger logger)
 {
     /// <summary>Handles reload requests until cancelled or until the ring thread stops.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
@@ -31,7 +31,7 @@ internal sealed class ReloadLoop(ConfigurationSignals signals, ConfigurationRelo
     /// </summary>
     private IReadOnlyList<ClusterKey>? ReadKeys()
     {
-        var keys = ConfigurationReloader.ReadKeys(reload.KeyFilePath, out var errors);
+        var keys = ConfigurationFiles.ReadKeys(reload.KeyFilePath, out var errors);
         foreach (var error in errors) Log.KeysNotReloaded(logger, error.ToString());
         return keys;
     }
@@ -40,13 +40,13 @@ internal sealed class ReloadLoop(ConfigurationSignals signals, ConfigurationRelo
     {
         foreach (var error in response.Mistakes) Log.ConfigurationReloadFailed(logger, error.Message);
         if (response.Mistakes.Count > 0) return;
-        if (reload.Source?.FindPendingEdit() is { } edit)
+        if (driver.Inspect().ReloadRefusal is { } edit)
         {
             Log.ConfigurationReloadFailed(logger, edit.ToString());
             return;
         }
 
-        var file = reload.LastValidFile.FilePath;
+        var file = reload.Offered.FilePath;
         var (restart, cluster) = (ListChangedSettings(response, needsRestart: true), ListChangedSettings(response, needsRestart: false));
         Log.ConfigurationReloaded(
             logger, file,

@@ -332,7 +332,8 @@ internal sealed class ResourceApi(
             ?? throw RichError
                 .Of(
                     StatusCode.FailedPrecondition, "NO_RESOURCES_HERE",
-                    "this node's configuration file has no resources. Add them to the file, then run `mbr config reload`.")
+                    "this node's configuration file has no resources. Add them to the file, then run `mbr config apply`, "
+                    + "or `mbr config reload` in a manual setup.")
                 .ToException();
     }
 

@@ -1,5 +1,4 @@
 using Membership.Configuration;
-using Membership.Daemon.Configuration;
 using Membership.Daemon.State;
 using Membership.Links;
 using Membership.Linux;
@@ -195,11 +194,11 @@ internal sealed partial class RingLoop : IDatagramHandler, IDisposable
     /// </summary>
     /// <param name="configuration">The new configuration. It must contain this node and every member of the current view.</param>
     /// <param name="keys">The cluster keys that are currently loaded.</param>
-    /// <param name="current">
-    /// Updated in the same step, so that no event is formatted with the node table of a different configuration.
+    /// <param name="publish">
+    /// Makes the configuration the active one in the same step, so that no event is formatted with another node table.
     /// </param>
     /// <exception cref="ArgumentException">This node cannot apply the configuration while it is running. Nothing was changed.</exception>
-    public void Reconfigure(ClusterConfiguration configuration, IReadOnlyList<ClusterKey> keys, CurrentConfiguration current)
+    public void Reconfigure(ClusterConfiguration configuration, IReadOnlyList<ClusterKey> keys, Action publish)
     {
         CheckReconfigurable(configuration);
         var totem = configuration.CreateTotemOptions(_options.Self);
@@ -209,7 +208,7 @@ internal sealed partial class RingLoop : IDatagramHandler, IDisposable
         _linkDownTimeout = totem.LinkDownTimeout;
         _faults?.Reconfigure(_nodes);
         _transport.Reconfigure(_now, _nodes, [.. configuration.Nodes.Select(static node => new RingPeer(node.Id, node.Links))]);
-        current.Value = configuration;
+        publish();
         _node.SetGrace(configuration.Timing.Grace);
         _node.Reconfigure(_now, configuration.CreateLinkOptions(_options.Self, keys), totem, this);
     }

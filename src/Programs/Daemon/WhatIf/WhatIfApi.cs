@@ -1,5 +1,6 @@
 using System.Threading.Channels;
 using Grpc.Core;
+using Membership.Configuration;
 using Membership.Daemon.Problems;
 using Membership.Daemon.Reconfiguration;
 using Membership.Daemon.Resources;
@@ -32,6 +33,9 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceHistory resourceStat
     private readonly Channel<bool> _simulationSlot = Channel.CreateBounded<bool>(1);
     private readonly ResourceStateMapper _resources = new(node.CurrentConfiguration, node.QuorumFormatter, node.QuorumHistory);
 
+    /// <summary>Provides the advice for applying a proposed file.</summary>
+    public Func<ConfigurationState>? GetConfigurationState { get; init; }
+
     void IDaemonModule.MapServices(IEndpointRouteBuilder services) => services.MapGrpcService(this);
 
     public override Task<Proto.SimulateResponse> Simulate(Proto.SimulateRequest request, ServerCallContext context) =>
@@ -62,6 +66,7 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceHistory resourceStat
             scenario = scenario with { Operations = [.. scenario.Operations.Select(each => ResolveResource(known.State, each))] };
             var response = await Task.Run(() => RunSimulation(quorumInput, forecast, known, scenario), cancellationToken);
             if (FindStandbyRefusal(known.State, scenario) is { } refusal) response.Notes.Add(response.Refusal = refusal);
+            if (scenario.ProposedFile is not null && GetConfigurationState?.Invoke() is { } state) response.HowToApply = state.HowToApply;
             return response;
         }
         finally

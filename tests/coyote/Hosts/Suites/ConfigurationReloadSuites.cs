@@ -43,7 +43,9 @@ internal static class ConfigurationReloadSuites
         InMemoryDaemon[] nodes = [new(network, 1, 2, keys: keys), new(network, 2, 2, keys: keys)];
         await world.RunInOrderUntilAsync(() => nodes[0].MemberCount == 2 && nodes[1].MemberCount == 2, "a view with both nodes");
         var running = WriteConfiguration(folder, "1 active " + CreateBase64Key(1));
-        var reload = new ConfigurationReloader(nodes[0].Host, running, "n1", keys, new CurrentConfiguration(running));
+        var driver = new ConfigurationDriver(
+            new(running.FilePath, folder), new(running, running.Nodes[0]), null, new CurrentConfiguration(running));
+        var reload = new ConfigurationReloader(nodes[0].Host, driver, keys);
 
         List<Proto.ReloadResponse> responses = [];
         var leaving = world.StartActor("view change", async () =>

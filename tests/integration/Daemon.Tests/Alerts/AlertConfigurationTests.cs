@@ -1,6 +1,5 @@
 using System.Text;
 using Membership.Configuration;
-using Membership.Daemon.Configuration;
 using Membership.Daemon.Reconfiguration;
 using Membership.Links;
 using Membership.Quorum;

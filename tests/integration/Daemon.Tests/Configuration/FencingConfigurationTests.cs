@@ -1,7 +1,6 @@
 using System.Text;
 using System.Text.Json;
 using Membership.Configuration;
-using Membership.Daemon.Configuration;
 using Membership.Links;
 
 namespace Membership.Daemon.Tests.Configuration;

@@ -252,7 +252,7 @@ public sealed class ResourceConfigurationTests
         Assert.Equal((null, 60_000), (GetSentTimeout(omitted), GetSentTimeout(pinned)));
         Assert.Contains("stop_timeout 60s (or the unit's, if longer) ", EffectiveConfiguration.Format(omitted), StringComparison.Ordinal);
         Assert.Contains("stop_timeout 60s exclusive", EffectiveConfiguration.Format(pinned), StringComparison.Ordinal);
-        var differences = Daemon.Configuration.ConfigurationDifferences.ComparePinnedStopTimeouts(omitted.Resources, pinned.Resources);
+        var differences = ConfigurationDifferences.ComparePinnedStopTimeouts(omitted.Resources, pinned.Resources);
         Assert.Equal("stop_timeout 60s", Assert.Single(differences).File);
 
         static long? GetSentTimeout(ClusterConfiguration file) => Daemon.Keeper.KeeperReadiness.CreateCommands(file.Resources, new(1))

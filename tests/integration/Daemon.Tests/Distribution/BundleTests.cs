@@ -72,7 +72,7 @@ public sealed class BundleTests : IDisposable
         var directory = new ManagedDirectory(file.FilePath);
         var installed = new InstalledVersion(3, digest, InstalledVersion.DigestOf(file.FileContent));
         File.WriteAllText(directory.InstalledVersionFile, installed.Format());
-        var source = new ConfigurationSource(directory, _directory, null);
+        var source = new ConfigurationFiles(file.FilePath, _directory);
         Assert.Equal(FileOrigin.Unmanaged, source.FindOrigin(file.FileContent, out _));
 
         File.WriteAllText(directory.MarkerFile, "");

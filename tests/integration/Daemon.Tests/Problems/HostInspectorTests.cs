@@ -1,7 +1,6 @@
 using Membership.Configuration;
 using Membership.Daemon.Problems;
 using Membership.Grpc.Tls;
-using Microsoft.Extensions.Time.Testing;
 
 namespace Membership.Daemon.Tests.Problems;
 
@@ -10,27 +9,6 @@ public sealed class HostInspectorTests : IDisposable
     private const string Text = "cluster: web\nkey_file: k\nnodes:\n  - { name: n1, id: 1, links: [\"127.0.0.1:5405\"] }\n";
 
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("membership-look-");
-
-    /// <summary>
-    /// The daemon may have reloaded the file between two inspections, so a stale result would be reported as a pending change.
-    /// </summary>
-    [Fact]
-    public void Changed_configuration_file_is_seen_by_the_very_next_inspection()
-    {
-        var file = Path.Combine(_directory.FullName, "m.yaml");
-        File.WriteAllText(file, Text);
-        var active = ConfigurationReader.ReadFile(file, "n1").Configuration!;   // not null: the file written above is valid
-        var inspector = new HostInspector(file, _directory.FullName, new FakeTimeProvider());
-        var before = inspector.CollectFacts(active).ConfigurationText;
-
-        File.WriteAllText(file, $"{Text}timing: fast\n");
-
-        Assert.NotEqual(before, inspector.CollectFacts(active).ConfigurationText);
-        // Not null: the file is valid.
-        Assert.Equal(
-            EffectiveConfiguration.Format(ConfigurationReader.ReadFile(file, "n1").Configuration!),
-            inspector.CollectFacts(active).ConfigurationText);
-    }
 
     /// <summary>A CA rotation has two steps. The second step removes the old CA and does not change the node's certificate file.</summary>
     [Fact]

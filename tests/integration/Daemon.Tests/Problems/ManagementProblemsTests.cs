@@ -85,7 +85,10 @@ public sealed class ManagementProblemsTests
 
     private static ProblemFacts WithBackups(ProblemFacts facts, long?[] backups) => facts with
     {
-        IsManaged = backups[0] is not null,
+        ConfigurationState = facts.ConfigurationState with
+        {
+            HowToApply = backups[0] is null ? V1.ApplyMethod.Reload : V1.ApplyMethod.Apply,
+        },
         ManagedMembers = backups.Index().Where(static each => each.Item is not null)
             .ToDictionary(static each => NodeIdAt(each.Index), static each => new ManagedNodeReport { BackupUnixMs = each.Item ?? 0 }),
     };

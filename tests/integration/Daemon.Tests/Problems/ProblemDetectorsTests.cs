@@ -415,7 +415,7 @@ public sealed class ProblemDetectorsTests
 
         var problem = Assert.Single(
             new ProblemFactsBuilder(3)
-                .DetectProblems(facts => facts with { Host = HostFacts.Healthy with { ConfigurationError = error } }));
+                .DetectProblems(facts => facts with { ConfigurationState = facts.ConfigurationState with { FileError = error } }));
 
         Assert.Equal(("file-mistake:n1", "mbr config check /etc/m.yaml"), (problem.Id, problem.SuggestedCommand));
         Assert.Contains("on line 7", problem.Text, StringComparison.Ordinal);
@@ -424,10 +424,10 @@ public sealed class ProblemDetectorsTests
     [Fact]
     public void Settings_that_need_a_restart_are_reported_by_the_affected_node()
     {
-        var nodeLocal = Assert.Single(
-            new ProblemFactsBuilder(3).DetectProblems(facts => facts with { SettingsAwaitingRestart = ["nodes.n1.links"] }));
-        var clusterWide = Assert.Single(
-            new ProblemFactsBuilder(3).DetectProblems(facts => facts with { SettingsAwaitingRestart = ["api.page", "ring.window"] }));
+        var nodeLocal = Assert.Single(new ProblemFactsBuilder(3).DetectProblems(
+            facts => facts with { ConfigurationState = facts.ConfigurationState with { AwaitingRestart = ["nodes.n1.links"] } }));
+        var clusterWide = Assert.Single(new ProblemFactsBuilder(3).DetectProblems(
+            facts => facts with { ConfigurationState = facts.ConfigurationState with { AwaitingRestart = ["api.page", "ring.window"] } }));
 
         Assert.Equal(
             ("restart-needed:n1", true, "systemctl restart membershipd", "n1"),
@@ -439,7 +439,8 @@ public sealed class ProblemDetectorsTests
     [Fact]
     public void Changed_configuration_file_that_was_not_reloaded_is_reported()
     {
-        var problem = Assert.Single(new ProblemFactsBuilder(3).DetectProblems(facts => facts with { IsReloadNeeded = true }));
+        var problem = Assert.Single(new ProblemFactsBuilder(3).DetectProblems(
+            facts => facts with { ConfigurationState = facts.ConfigurationState with { IsReloadNeeded = true } }));
 
         Assert.Equal(("configuration:n1", "mbr config reload"), (problem.Id, problem.SuggestedCommand));
     }

@@ -102,17 +102,17 @@ public sealed class ChangedNodesTests
     public async Task Incompatible_configuration_is_rejected_and_changes_nothing()
     {
         await using var node = await TelemetryTestNode.StartAsync(nodes: 2);
-        var current = node.Identity.Configuration;
-        var before = current.Value;
+        var before = node.Identity.Configuration.Value;
+        var published = 0;
         var links = before with
         {
             Nodes = [before.Nodes[0], before.Nodes[1] with { Links = [.. before.Nodes[1].Links, .. before.Nodes[1].Links] }],
         };
 
         var missingNode = await Assert.ThrowsAsync<ArgumentException>(
-            () => node.Host.InvokeAsync(loop => loop.Reconfigure(Nodes(2, 3), [], current), CancellationToken.None));
+            () => node.Host.InvokeAsync(loop => loop.Reconfigure(Nodes(2, 3), [], () => published++), CancellationToken.None));
         var linkMismatch = await Assert.ThrowsAsync<ArgumentException>(
-            () => node.Host.InvokeAsync(loop => loop.Reconfigure(links, [], current), CancellationToken.None));
+            () => node.Host.InvokeAsync(loop => loop.Reconfigure(links, [], () => published++), CancellationToken.None));
         var fault = await Assert.ThrowsAsync<ArgumentException>(() =>
             node.Host.SetFaults(
                 [new Daemon.Ring.FaultRule(new NodeId(3), null, Daemon.Ring.FaultDirection.In, 1)], CancellationToken.None));
@@ -122,29 +122,29 @@ public sealed class ChangedNodesTests
         Assert.Contains(
             "node 2 has 2 links in the configuration, but this node was started with 1", linkMismatch.Message, StringComparison.Ordinal);
         Assert.Contains("node 3 is not configured", fault.Message, StringComparison.Ordinal);
-        Assert.Same(before, current.Value);
+        Assert.Equal(0, published);
     }
 
     [Fact]
     public async Task Running_node_can_add_a_peer_and_remove_it_again()
     {
         await using var node = await TelemetryTestNode.StartAsync();
-        var current = node.Identity.Configuration;
-        var before = current.Value;
+        var before = node.Identity.Configuration.Value;
+        var published = 0;
         var extended = before.WithNonVotingNodes(
             [new NodeConfiguration("n9", new NodeId(9), [FreePorts.AllocateEndpoint(IPAddress.Parse("127.0.0.9"))], 1)]);
         ClusterKey[] keys = [new(1, true, SHA256.HashData("k"u8))];
 
-        await node.Host.InvokeAsync(loop => loop.Reconfigure(extended, keys, current), CancellationToken.None);
-        Assert.Same(extended, current.Value);
+        await node.Host.InvokeAsync(loop => loop.Reconfigure(extended, keys, () => published++), CancellationToken.None);
+        Assert.Equal(1, published);
         await node.Host.SetFaults(
             [new Daemon.Ring.FaultRule(new NodeId(9), null, Daemon.Ring.FaultDirection.In, 1)], CancellationToken.None);
-        await node.Host.InvokeAsync(loop => loop.Reconfigure(before, keys, current), CancellationToken.None);
+        await node.Host.InvokeAsync(loop => loop.Reconfigure(before, keys, () => published++), CancellationToken.None);
         await Assert.ThrowsAsync<ArgumentException>(() =>
             node.Host.SetFaults(
                 [new Daemon.Ring.FaultRule(new NodeId(9), null, Daemon.Ring.FaultDirection.In, 1)], CancellationToken.None));
 
-        Assert.Same(before, current.Value);
+        Assert.Equal(2, published);
         Assert.False(node.Host.Completion.IsCompleted);
     }
 

@@ -1,8 +1,10 @@
+using Membership.Daemon.Configuration;
 using Membership.Daemon.Reconfiguration;
+using Membership.V1;
 
 namespace Membership.Daemon.Tests.Reconfiguration;
 
-/// <summary>For each state of a node's files: the file from which its daemon starts, and what a reload then does.</summary>
+/// <summary>For each content of a node's disk: the file from which its daemon starts, what a reload does, and what is reported.</summary>
 public sealed class ConfigurationTableTests : IDisposable
 {
     private readonly NodeFiles _node = new();
@@ -45,21 +47,46 @@ public sealed class ConfigurationTableTests : IDisposable
     {
         Arrange(mode, copy, file);
 
-        var files = StartupFiles.Choose(_node.Etc.ConfigurationFile, _node.State);
-        var started = files.ReadConfiguration(null).Configuration;
+        var driver = Start();
 
-        Assert.Equal(start, started?.ClusterName);
-        if (started is null) return;
-        var source = new ConfigurationSource(_node.Etc, _node.State, files.Committed);
-        source.RecordStart(started.FileContent, [NodeFiles.Key]);
-        var read = source.Read();
-        var refusal = read.Errors is [var error, ..] ? error : null;
-        if (read.Configuration is { } valid) _ = source.FindOrigin(valid.FileContent, out refusal);
-        refusal ??= source.FindPendingEdit();
-        Assert.Equal(reload, refusal is null ? "accepted" : refusal.Line == 0 ? "pending edit" : "error");
+        Assert.Equal(start, driver?.Offered.ClusterName);
+        if (driver is null) return;
+        var state = driver.Inspect();
+        var refusal = driver.Files.ReadForReload().Errors is [var error, ..] ? error : state.ReloadRefusal;
+        Assert.Equal(reload, refusal is null ? "accepted" : refusal.IsPendingEdit ? "pending edit" : "error");
+        Assert.Equal(mode == "unmanaged" ? ApplyMethod.Reload : ApplyMethod.Apply, state.HowToApply);
+        Assert.Equal(file == "invalid", state.FileError is not null);
+        Assert.Equal(reload != "accepted" || (file == "edited" && start != "edited"), state.PendingEdit is not null);
+
+        // The state predicts what the next start does with another edit. A damaged copy is repaired only after the start.
+        _node.Write("later");
+        if (copy != "damaged") Assert.Equal(driver.Inspect().NextStart.ClusterName, Start()?.Offered.ClusterName);
+    }
+
+    /// <summary>The daemon may have reloaded the file between two inspections, so a stale result would be a false report.</summary>
+    [Fact]
+    public void Changed_file_is_seen_by_the_very_next_inspection()
+    {
+        Arrange("unmanaged", "none", "clean");
+        var driver = Assert.IsType<ConfigurationDriver>(Start());
+        Assert.False(driver.Inspect().IsReloadNeeded);
+
+        _node.Write("v1");
+        Assert.True(driver.Inspect().IsReloadNeeded);
+
+        File.Delete(_node.Etc.ConfigurationFile);
+        Assert.Contains("does not exist", driver.Inspect().FileError?.Text, StringComparison.Ordinal);
     }
 
     public void Dispose() => _node.Dispose();
+
+    private ConfigurationDriver? Start()
+    {
+        var files = _node.Open();
+        if (files.ReadAtStart(null, out _).Configuration is not { } file) return null;
+        files.RecordStart(file.FileContent, [NodeFiles.Key]);
+        return new ConfigurationDriver(files, new(file, file.Nodes[0]), null, new CurrentConfiguration(file));
+    }
 
     private void Arrange(string mode, string copy, string file)
     {

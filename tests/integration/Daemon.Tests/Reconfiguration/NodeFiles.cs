@@ -32,6 +32,9 @@ internal sealed class NodeFiles : IDisposable
     public static byte[] CreateFile(string cluster) =>
         Encoding.UTF8.GetBytes($"cluster: {cluster}\nkey_file: k\nnodes: [{{ name: n1, id: 1, links: [\"127.0.0.1:5405\"] }}]\n");
 
+    /// <summary>Returns the files as a new daemon sees them.</summary>
+    public ConfigurationFiles Open() => new(Etc.ConfigurationFile, State);
+
     public void Write(string cluster) => File.WriteAllBytes(Etc.ConfigurationFile, CreateFile(cluster));
 
     /// <summary>Does what precedes the writing of the copy.</summary>

@@ -31,6 +31,7 @@ internal sealed class ReloadableNode : IAsyncDisposable
     private readonly ViewHistory _views = new();
     private readonly ConfigurationSignals _signals = new();
     private readonly RingEventStores _records;
+    private readonly ConfigurationDriver _driver;
     private readonly Task _resolving;
     private readonly Task[] _loops;
 
@@ -42,7 +43,7 @@ internal sealed class ReloadableNode : IAsyncDisposable
         var self = configuration.FindNode(name)!;   // not null: the reader checked that the node is listed
         _state = StateDirectory.Open($"{file}.state", acceptNewIdentity: false);
         ActiveConfiguration = new CurrentConfiguration(configuration);
-        ActiveConfiguration.Value = CommittedConfigurationApplier.ResolveStartupConfiguration(configuration, _state.QuorumRecord, out _);
+        _driver = new ConfigurationDriver(new(file, $"{file}.state"), new(configuration, self), _state.QuorumRecord, ActiveConfiguration);
         var incarnation = new IncarnationId((ulong)Random.Shared.NextInt64(), (ulong)Random.Shared.NextInt64());
         _records = new RingEventStores(
             new DeliveryLog(), _views, new QuorumHistory(_views), new PendingChanges(), new GroupEventRouter(self.Id, new GroupEventLog()),
@@ -70,11 +71,11 @@ internal sealed class ReloadableNode : IAsyncDisposable
             options, start, new AesGcmSuite(), new RingObserver(self.Id, incarnation.ShortId, _records, _ => { }, configuration: _signals),
             _state);
         _resolving = hostNames.RunAsync(Host);
-        Reload = new ConfigurationReloader(Host, configuration, name, Keys, ActiveConfiguration);
-        var follower = new CommittedConfigurationApplier(
-            Host, configuration, self, ActiveConfiguration, Reload, _signals, _ => { }, new RecordingLog());
+        Reload = new ConfigurationReloader(Host, _driver, Keys);
+        var follower = new CommittedConfigurationApplier(Host, _driver, Reload, _signals, _ => { }, new RecordingLog());
         _signals.NotifyChanged();
-        _loops = [follower.RunAsync(_shutdown.Token), new ReloadLoop(_signals, Reload, new RecordingLog()).RunAsync(_shutdown.Token)];
+        var reloads = new ReloadLoop(_signals, _driver, Reload, new RecordingLog());
+        _loops = [follower.RunAsync(_shutdown.Token), reloads.RunAsync(_shutdown.Token)];
     }
 
     public RingHost Host { get; }
@@ -95,7 +96,7 @@ internal sealed class ReloadableNode : IAsyncDisposable
     {
         var (configuration, resources) = await Host.QueryAsync(
             static ring => (ring.Node.Configuration, ring.Node.Resources), CancellationToken.None);
-        return new ConfigurationProtoMapper(ActiveConfiguration, _views, Reload).ToProto(configuration, resources);
+        return new ConfigurationProtoMapper(_driver, _views).ToProto(configuration, resources);
     }
 
     /// <summary>Returns this node's view of the cluster's active configuration.</summary>

@@ -1,6 +1,5 @@
 using System.Security.Cryptography;
 using Membership.Configuration;
-using Membership.Daemon.Reconfiguration;
 using Membership.Links;
 
 namespace Membership.Daemon.Tests.Reconfiguration;
@@ -54,9 +53,9 @@ public sealed class StartupFilesTests : IDisposable
         var started = File.GetLastWriteTimeUtc(Path.Combine(_node.State, "lock"));
         File.SetLastWriteTimeUtc(_node.Etc.ConfigurationFile, started.AddHours(hoursAfterTheStart));
 
-        var first = StartupFiles.Choose(_node.Etc.ConfigurationFile, _node.State);
-        new ConfigurationSource(_node.Etc, _node.State, first.Committed).RecordStart(NodeFiles.CreateFile(expected), [Second]);
-        Assert.Equal(expected, first.ReadConfiguration(null).Configuration?.ClusterName);
+        var first = _node.Open();
+        Assert.Equal(expected, first.ReadAtStart(null, out _).Configuration?.ClusterName);
+        first.RecordStart(NodeFiles.CreateFile(expected), [Second]);
 
         File.SetLastWriteTimeUtc(_node.Etc.ConfigurationFile, started.AddHours(-hoursAfterTheStart));
         Assert.Equal(expected, Start());
@@ -67,10 +66,11 @@ public sealed class StartupFilesTests : IDisposable
     {
         _node.DamageCopy();
 
-        var files = StartupFiles.Choose(_node.Etc.ConfigurationFile, _node.State);
+        var files = _node.Open();
+        _ = files.ReadAtStart(null, out var warning);
 
         Assert.Null(files.Committed);
-        Assert.Contains("is damaged", files.Warning, StringComparison.Ordinal);
+        Assert.Contains("is damaged", warning, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -80,14 +80,15 @@ public sealed class StartupFilesTests : IDisposable
         Assert.Equal(First.Id, ReadActiveKey(First, Second with { Active = false, IsRetired = true }));
     }
 
-    private string? Start() =>
-        StartupFiles.Choose(_node.Etc.ConfigurationFile, _node.State).ReadConfiguration(null).Configuration?.ClusterName;
+    private string? Start() => _node.Open().ReadAtStart(null, out _).Configuration?.ClusterName;
 
     private byte? ReadActiveKey(params ClusterKey[] inKeyFile)
     {
         var path = Path.Combine(_node.Etc.Location, "k");
         File.WriteAllText(path, KeyFile.Format(inKeyFile));
         File.SetUnixFileMode(path, UnixFileMode.UserRead | UnixFileMode.UserWrite);
-        return StartupFiles.Choose(_node.Etc.ConfigurationFile, _node.State).ReadKeys(path, out _)?.Single(static key => key.Active).Id;
+        var files = _node.Open();
+        _ = files.ReadAtStart(null, out _);
+        return files.ReadKeysAtStart(path, out _)?.Single(static key => key.Active).Id;
     }
 }

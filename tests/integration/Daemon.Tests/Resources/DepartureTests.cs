@@ -23,7 +23,7 @@ public sealed class DepartureTests
 
         var driver = new HandoverDriver("n2", leaving, keeper, NullLogger.Instance);
         await (usesHandover
-            ? driver.HandOverAsync(isSignal: false, cluster[1].Reload.LastValidFile, [])
+            ? driver.HandOverAsync(isSignal: false, cluster[1].Reload.Offered, [])
             : driver.DepartWithoutResourcesAsync(isSignal: false));
         await cluster[1].LeaveAsync();
 

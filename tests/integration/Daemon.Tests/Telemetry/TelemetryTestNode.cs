@@ -84,10 +84,11 @@ internal sealed class TelemetryTestNode : IAsyncDisposable
         var member = new ReportingMember(self.Id, TimeProvider.System);
         var protoQuorum =
             new QuorumProtoMapper(current, new ViewProtoMapper(current), () => new V1.WitnessState { Address = "127.0.0.9:5403" });
+        var driver = new ConfigurationDriver(new(file, _directory.FullName), new(Configuration, self), null, current);
         var factsCollector = new ProblemFactsCollector(
-            self, current, status, quorumHistory, Resources, Keeper.Status, Keeper.Fencing, Process,
+            driver, status, quorumHistory, Resources, Keeper.Status, Keeper.Fencing, Process,
             new HostInspector(file, _directory.FullName, TimeProvider.System),
-            protoQuorum, member.Registry, member.Reports, new ConfigurationReloader(Host, Configuration, self.Name, keys, current),
+            protoQuorum, member.Registry, member.Reports, new ConfigurationReloader(Host, driver, keys),
             allowsFaults: true);
         var monitor = new ProblemMonitor(Host, member.Registry, member.Reports, factsCollector.CollectAsync, TimeProvider.System);
         GetProblems = async cancel => (await monitor.GetStatusAsync(cancel)).Problems;

@@ -1,12 +1,11 @@
 using System.Globalization;
-using Membership.Configuration;
 using Membership.Failover;
 using Proto = Membership.V1;
 
-namespace Membership.Daemon.Configuration;
+namespace Membership.Configuration;
 
 /// <summary>Compares two configurations and lists the differences by configuration key. Has no side effects.</summary>
-internal static class ConfigurationDifferences
+public static class ConfigurationDifferences
 {
     private const string LinksKeySuffix = ".links";
     private const string HiddenChangeNote = " (a hidden part has changed)";
