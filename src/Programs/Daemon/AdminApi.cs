@@ -1,7 +1,6 @@
 using Grpc.Core;
 using Membership.Daemon.Configuration;
 using Membership.Daemon.Nodes;
-using Membership.Daemon.Reconfiguration;
 using Membership.Daemon.Ring;
 using Membership.Daemon.Streams;
 using Membership.Daemon.Views;

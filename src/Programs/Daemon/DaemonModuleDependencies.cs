@@ -1,5 +1,6 @@
 using Membership.Configuration;
 using Membership.Daemon.Access;
+using Membership.Daemon.Configuration;
 using Membership.Daemon.Groups;
 using Membership.Daemon.History;
 using Membership.Daemon.Keeper;
@@ -7,7 +8,6 @@ using Membership.Daemon.Locks;
 using Membership.Daemon.Metrics;
 using Membership.Daemon.Nodes;
 using Membership.Daemon.Problems;
-using Membership.Daemon.Reconfiguration;
 using Membership.Daemon.Reports;
 using Membership.Daemon.Views;
 using Membership.Daemon.Witness.Client;

@@ -1,5 +1,4 @@
 using Grpc.Core;
-using Membership.Daemon.Configuration;
 using Membership.Daemon.Ring;
 using Membership.Daemon.Streams;
 using Membership.Grpc.Errors;

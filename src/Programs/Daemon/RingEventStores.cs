@@ -1,6 +1,6 @@
-using Membership.Daemon.Distribution;
+using Membership.Daemon.Configuration;
+using Membership.Daemon.Configuration.Install;
 using Membership.Daemon.Groups;
-using Membership.Daemon.Reconfiguration;
 using Membership.Daemon.Resources;
 using Membership.Daemon.Streams;
 using Membership.Daemon.Views;

@@ -1,9 +1,9 @@
 using Membership.Cpg;
+using Membership.Daemon.Configuration;
 using Membership.Daemon.Keeper;
 using Membership.Daemon.Locks;
 using Membership.Daemon.Metrics;
 using Membership.Daemon.Problems;
-using Membership.Daemon.Reconfiguration;
 using Membership.Daemon.Reports;
 using Membership.Daemon.Ring;
 using Membership.Daemon.Witness.Client;

@@ -1,5 +1,5 @@
 using Grpc.Core;
-using Membership.Daemon.Reconfiguration;
+using Membership.Daemon.Configuration;
 using Membership.Grpc.Errors;
 using Membership.Namespaces;
 using Proto = Membership.V1;

@@ -1,7 +1,7 @@
 using System.Text;
 using Google.Protobuf;
 using Membership.Configuration;
-using Membership.Daemon.Configuration;
+using Membership.Daemon.Infrastructure;
 using Membership.Daemon.Views;
 using Membership.Links;
 using Membership.Quorum;

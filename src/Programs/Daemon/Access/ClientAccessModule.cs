@@ -3,7 +3,6 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using Membership.Configuration;
-using Membership.Daemon.Configuration;
 using Membership.Daemon.Metrics;
 using Membership.Daemon.Ring;
 using Membership.Daemon.Streams.FastPath;

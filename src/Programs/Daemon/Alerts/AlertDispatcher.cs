@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using Membership.Configuration;
 using Membership.Daemon.Alerts.Formats;
 using Membership.Daemon.Alerts.Incidents;
-using Membership.Daemon.Configuration;
 using Membership.Daemon.History;
 using Membership.Daemon.Problems;
 using Membership.Daemon.Reports;

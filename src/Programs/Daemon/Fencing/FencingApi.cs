@@ -1,6 +1,5 @@
 using Grpc.Core;
 using Membership.Configuration;
-using Membership.Daemon.Configuration;
 using Membership.Daemon.Resources;
 using Membership.Daemon.Streams;
 using Membership.Failover;

@@ -1,5 +1,4 @@
 using System.Globalization;
-using Membership.Daemon.Configuration;
 using Membership.Daemon.Fencing;
 using Membership.Failover;
 

@@ -1,6 +1,5 @@
 using System.Globalization;
 using Membership.Configuration;
-using Membership.Daemon.Configuration;
 using Membership.Daemon.Ring;
 using Membership.Dlm;
 using Membership.Failover;

@@ -1,7 +1,6 @@
 using System.Threading.Channels;
 using Membership.Configuration;
 using Membership.Daemon.Access;
-using Membership.Daemon.Configuration;
 using Membership.Daemon.Reports;
 using Membership.Failover;
 using Membership.Links;

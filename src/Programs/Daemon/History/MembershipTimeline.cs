@@ -1,4 +1,3 @@
-using Membership.Daemon.Configuration;
 using Membership.Failover;
 using Membership.Links;
 using Membership.Node;

@@ -1,6 +1,5 @@
 using System.Globalization;
 using Membership.Configuration;
-using Membership.Daemon.Configuration;
 using Membership.Failover;
 using Membership.Links;
 

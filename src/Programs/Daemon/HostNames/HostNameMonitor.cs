@@ -1,7 +1,6 @@
 using System.Net;
 using System.Net.NetworkInformation;
 using Membership.Configuration;
-using Membership.Daemon.Configuration;
 using Membership.Daemon.Ring;
 using Membership.Settings;
 using Microsoft.Extensions.Logging;

@@ -1,7 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
 using Membership.Configuration;
-using Membership.Daemon.Configuration;
 using Membership.Daemon.Ring;
 using Membership.Links;
 using Membership.Linux;

@@ -1,6 +1,5 @@
 using System.Threading.Channels;
 using Membership.Configuration;
-using Membership.Daemon.Configuration;
 using Membership.Daemon.Resources;
 using Membership.Daemon.Views;
 using Membership.Failover;

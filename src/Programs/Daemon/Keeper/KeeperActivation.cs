@@ -1,5 +1,4 @@
 using Membership.Configuration;
-using Membership.Daemon.Reconfiguration;
 using Membership.Daemon.Ring;
 
 namespace Membership.Daemon.Keeper;

@@ -1,6 +1,5 @@
 using System.Text.Json.Nodes;
 using Membership.Configuration;
-using Membership.Daemon.Configuration;
 using Membership.Daemon.Resources;
 using Membership.Failover;
 using Membership.KeeperContract;

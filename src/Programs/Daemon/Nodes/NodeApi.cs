@@ -1,7 +1,6 @@
 using Grpc.Core;
 using Membership.Configuration;
 using Membership.Daemon.Access;
-using Membership.Daemon.Configuration;
 using Membership.Daemon.Ring;
 using Membership.Daemon.Streams;
 using Membership.Grpc.Errors;

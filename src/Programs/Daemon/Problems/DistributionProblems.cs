@@ -1,4 +1,4 @@
-using Membership.Daemon.Distribution;
+using Membership.Daemon.Configuration.Install;
 
 namespace Membership.Daemon.Problems;
 

@@ -1,6 +1,7 @@
 using Membership.Configuration;
-using Membership.Daemon.Distribution;
-using Membership.Daemon.Reconfiguration;
+using Membership.Daemon.Configuration;
+using Membership.Daemon.Configuration.Keys;
+using Membership.Daemon.Configuration.Review;
 using Membership.Daemon.Witness.Client;
 using Membership.Grpc.Tls;
 using Membership.Linux;

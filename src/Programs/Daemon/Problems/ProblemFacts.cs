@@ -1,5 +1,4 @@
 using Membership.Configuration;
-using Membership.Daemon.Configuration;
 using Membership.Daemon.Metrics;
 using Membership.Daemon.Resources;
 using Membership.Daemon.Views;

@@ -1,8 +1,7 @@
 using Membership.Configuration;
-using Membership.Daemon.Distribution;
+using Membership.Daemon.Configuration;
 using Membership.Daemon.Keeper;
 using Membership.Daemon.Metrics;
-using Membership.Daemon.Reconfiguration;
 using Membership.Daemon.Reports;
 using Membership.Daemon.Resources;
 using Membership.Daemon.State;

@@ -1,7 +1,6 @@
 using Grpc.Core;
 using Membership.Configuration;
 using Membership.Daemon.Balancing;
-using Membership.Daemon.Configuration;
 using Membership.Daemon.Resources.Consumers;
 using Membership.Daemon.Streams;
 using Membership.Daemon.Views;

@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using Membership.Configuration;
 using Membership.Daemon.Balancing;
-using Membership.Daemon.Configuration;
 using Membership.Daemon.Outlooks;
 using Membership.Daemon.Views;
 using Membership.Failover;

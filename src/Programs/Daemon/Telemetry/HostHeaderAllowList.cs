@@ -1,6 +1,5 @@
 using System.Net;
 using System.Net.Sockets;
-using Membership.Daemon.Configuration;
 
 namespace Membership.Daemon.Telemetry;
 

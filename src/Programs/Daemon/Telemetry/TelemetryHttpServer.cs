@@ -1,7 +1,6 @@
 using System.Net;
 using System.Text;
 using Membership.Configuration;
-using Membership.Daemon.Configuration;
 using Membership.Web;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;

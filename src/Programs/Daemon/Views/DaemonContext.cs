@@ -1,4 +1,3 @@
-using Membership.Daemon.Configuration;
 using Membership.Daemon.Metrics;
 using Membership.Daemon.Ring;
 using Membership.Links;

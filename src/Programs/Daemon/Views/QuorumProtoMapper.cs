@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using Membership.Configuration;
-using Membership.Daemon.Configuration;
 using Membership.Daemon.Outlooks;
 using Membership.KeeperContract;
 using Membership.Links;

@@ -1,5 +1,4 @@
 using System.Threading.Channels;
-using Membership.Daemon.Configuration;
 using Membership.Daemon.Ring;
 using Membership.Links;
 using Membership.Node;

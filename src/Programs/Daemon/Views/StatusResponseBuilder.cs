@@ -1,5 +1,4 @@
 using Membership.Configuration;
-using Membership.Daemon.Configuration;
 using Membership.Links;
 using Membership.Quorum;
 using Proto = Membership.V1;

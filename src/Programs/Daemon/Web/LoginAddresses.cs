@@ -1,6 +1,5 @@
 using System.Net;
 using Membership.Configuration;
-using Membership.Daemon.Configuration;
 using Membership.V1;
 
 namespace Membership.Daemon.Web;

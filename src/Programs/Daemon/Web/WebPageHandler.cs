@@ -1,6 +1,5 @@
 using System.Net;
 using Grpc.Core;
-using Membership.Daemon.Configuration;
 using Membership.Daemon.History;
 using Membership.Daemon.Ring;
 using Membership.Daemon.Telemetry;

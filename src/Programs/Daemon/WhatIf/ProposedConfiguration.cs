@@ -1,6 +1,6 @@
 using Grpc.Core;
 using Membership.Configuration;
-using Membership.Daemon.Reconfiguration;
+using Membership.Daemon.Configuration.Review;
 using Membership.Daemon.Streams;
 using Membership.Links;
 using Proto = Membership.V1;

@@ -1,8 +1,8 @@
 using System.Threading.Channels;
 using Grpc.Core;
 using Membership.Configuration;
+using Membership.Daemon.Configuration.Review;
 using Membership.Daemon.Problems;
-using Membership.Daemon.Reconfiguration;
 using Membership.Daemon.Resources;
 using Membership.Daemon.Streams;
 using Membership.Daemon.Views;

@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Security.Cryptography;
 using Membership.Configuration;
 using Membership.Daemon.Configuration;
-using Membership.Daemon.Reconfiguration;
+using Membership.Daemon.Infrastructure;
 using Membership.Exploration.Hosts.Daemons;
 using Membership.Exploration.Hosts.Steering;
 using Membership.Explorer;

@@ -1,7 +1,7 @@
 using System.Text;
 using Membership.Configuration;
-using Membership.Daemon.Distribution;
-using Membership.Daemon.Reconfiguration;
+using Membership.Daemon.Configuration;
+using Membership.Daemon.Configuration.Install;
 using Membership.Distribution;
 using Membership.Quorum;
 using Membership.Settings;

@@ -1,4 +1,4 @@
-using Membership.Daemon.Distribution;
+using Membership.Daemon.Configuration.Keys;
 using Membership.Distribution;
 using Membership.Links;
 

@@ -1,4 +1,4 @@
-using Membership.Daemon.Distribution;
+using Membership.Daemon.Configuration.Review;
 using Membership.Distribution;
 using Membership.Failover;
 using Membership.KeeperContract;

@@ -1,7 +1,7 @@
 using Grpc.Core;
 using Membership.Configuration;
-using Membership.Daemon.Configuration;
 using Membership.Daemon.Fencing;
+using Membership.Daemon.Infrastructure;
 using Membership.Daemon.Keeper;
 using Membership.Daemon.Resources;
 using Membership.Daemon.Streams;

@@ -1,6 +1,6 @@
 using Membership.Configuration;
-using Membership.Daemon.Configuration;
 using Membership.Daemon.History;
+using Membership.Daemon.Infrastructure;
 using Membership.Daemon.Ring;
 using Membership.Dlm;
 using Membership.Failover;

@@ -1,7 +1,7 @@
 using Membership.Configuration;
 using Membership.Daemon.Access;
-using Membership.Daemon.Configuration;
 using Membership.Daemon.History;
+using Membership.Daemon.Infrastructure;
 using Membership.Daemon.Ring;
 using Membership.Dlm;
 using Membership.Links;

@@ -1,5 +1,5 @@
-using Membership.Daemon.Configuration;
 using Membership.Daemon.History;
+using Membership.Daemon.Infrastructure;
 using Membership.Daemon.Tests.Problems;
 using Membership.Failover;
 using Membership.KeeperContract;

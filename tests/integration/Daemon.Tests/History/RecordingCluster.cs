@@ -1,7 +1,7 @@
 using Membership.Configuration;
-using Membership.Daemon.Configuration;
 using Membership.Daemon.Fencing;
 using Membership.Daemon.History;
+using Membership.Daemon.Infrastructure;
 using Membership.Daemon.Ring;
 using Membership.Failover.Tests;
 using Membership.Links;

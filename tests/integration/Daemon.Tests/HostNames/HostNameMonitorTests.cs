@@ -1,6 +1,6 @@
 using System.Net;
-using Membership.Daemon.Configuration;
 using Membership.Daemon.HostNames;
+using Membership.Daemon.Infrastructure;
 using Membership.Daemon.Ring;
 using Membership.Daemon.Tests.Access;
 using Membership.Links;

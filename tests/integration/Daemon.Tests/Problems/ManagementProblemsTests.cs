@@ -1,4 +1,4 @@
-using Membership.Daemon.Distribution;
+using Membership.Daemon.Configuration;
 using Membership.Daemon.Problems;
 using Membership.Daemon.Reports;
 using Membership.Daemon.Views;

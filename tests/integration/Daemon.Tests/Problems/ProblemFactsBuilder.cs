@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.Text;
 using Membership.Configuration;
-using Membership.Daemon.Configuration;
 using Membership.Daemon.Infrastructure;
 using Membership.Daemon.Metrics;
 using Membership.Daemon.Problems;

@@ -2,7 +2,7 @@ using System.Net;
 using System.Security.Cryptography;
 using System.Text;
 using Membership.Configuration;
-using Membership.Daemon.Configuration;
+using Membership.Daemon.Infrastructure;
 using Membership.Daemon.Ring;
 using Membership.Daemon.Tests.Access;
 using Membership.Daemon.Tests.Telemetry;

@@ -1,5 +1,5 @@
 using Membership.Daemon.Configuration;
-using Membership.Daemon.Reconfiguration;
+using Membership.Daemon.Infrastructure;
 using Membership.V1;
 
 namespace Membership.Daemon.Tests.Reconfiguration;

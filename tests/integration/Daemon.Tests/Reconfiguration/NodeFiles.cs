@@ -1,8 +1,8 @@
 using System.Security.Cryptography;
 using System.Text;
 using Membership.Configuration;
-using Membership.Daemon.Distribution;
-using Membership.Daemon.Reconfiguration;
+using Membership.Daemon.Configuration;
+using Membership.Daemon.Configuration.Install;
 using Membership.Distribution;
 using Membership.Links;
 using Membership.Quorum;

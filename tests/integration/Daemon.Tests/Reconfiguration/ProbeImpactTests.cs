@@ -1,6 +1,6 @@
 using System.Text;
 using Membership.Configuration;
-using Membership.Daemon.Reconfiguration;
+using Membership.Daemon.Configuration.Review;
 using Membership.Failover;
 using Membership.Links;
 

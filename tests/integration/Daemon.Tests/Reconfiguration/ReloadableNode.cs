@@ -3,7 +3,7 @@ using Membership.Configuration;
 using Membership.Daemon.Configuration;
 using Membership.Daemon.Groups;
 using Membership.Daemon.HostNames;
-using Membership.Daemon.Reconfiguration;
+using Membership.Daemon.Infrastructure;
 using Membership.Daemon.Ring;
 using Membership.Daemon.State;
 using Membership.Daemon.Streams;

@@ -1,5 +1,5 @@
 using Grpc.Core;
-using Membership.Daemon.Configuration;
+using Membership.Daemon.Infrastructure;
 using Membership.Daemon.Resources;
 using Membership.Daemon.Streams;
 using Membership.Daemon.Tests.Telemetry;

@@ -1,4 +1,4 @@
-using Membership.Daemon.Reconfiguration;
+using Membership.Daemon.Configuration.Review;
 using Membership.Failover;
 using Membership.Failover.Tests;
 using Membership.Links;

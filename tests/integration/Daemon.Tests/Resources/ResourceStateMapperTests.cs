@@ -1,6 +1,6 @@
 using System.Text;
 using Membership.Configuration;
-using Membership.Daemon.Configuration;
+using Membership.Daemon.Infrastructure;
 using Membership.Daemon.Resources;
 using Membership.Daemon.Views;
 using Membership.Failover;

@@ -1,7 +1,7 @@
 using System.Net.Sockets;
 using System.Text;
 using Membership.Configuration;
-using Membership.Daemon.Configuration;
+using Membership.Daemon.Infrastructure;
 using Membership.Daemon.Telemetry;
 
 namespace Membership.Daemon.Tests.Web;
