@@ -140,6 +140,9 @@ public static class ProtocolFeatures
     /// <summary>A virtual IP can have <c>conflict_check: false</c>.</summary>
     public const uint OptionalConflictCheck = ProtocolVersions.V7;
 
+    /// <summary>Probes and hooks can have <c>run_on</c>, and hooks <c>faulted</c> and <c>on_standby</c>.</summary>
+    public const uint NodeCommands = ProtocolVersions.V7;
+
     /// <summary>The daemons ask each other for the output of resources, and report the actions of their web pages.</summary>
     public const uint HostMessages = ProtocolVersions.V7;
 

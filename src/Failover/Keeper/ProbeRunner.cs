@@ -31,8 +31,8 @@ internal sealed class ProbeRunner(Func<IReadOnlyList<string>, (Task<ExitStatus> 
     /// <param name="Exited">Completes at the exit, which follows a timeout with some delay.</param>
     private sealed record ProbeRun(Task<bool?> Result, Task Exited);
 
-    public ProbeRunner(ChildProcesses children, TimeProvider time)
-        : this(command => Spawn(children, command), time)
+    public ProbeRunner(ChildProcesses children, Func<string> getNodeName, TimeProvider time)
+        : this(command => Spawn(children, command, getNodeName()), time)
     {
     }
 
@@ -80,9 +80,10 @@ internal sealed class ProbeRunner(Func<IReadOnlyList<string>, (Task<ExitStatus> 
         }
     }
 
-    private static (Task<ExitStatus> Exited, Action Kill) Spawn(ChildProcesses children, IReadOnlyList<string> command)
+    private static (Task<ExitStatus> Exited, Action Kill) Spawn(ChildProcesses children, IReadOnlyList<string> command, string node)
     {
-        var (process, exited) = children.Start(new SpawnRequest([.. ShellWrapper, .. command], "/", ProbeEnvironment, NullDevice));
+        var (process, exited) = children.Start(new SpawnRequest(
+            [.. ShellWrapper, .. command], "/", [.. ProbeEnvironment, $"{LocalFacts.NodeNameVariable}={node}"], NullDevice));
         return (exited, () => _ = ProcessCalls.Kill(-process.Id, ProcessCalls.SignalKill));
     }
 

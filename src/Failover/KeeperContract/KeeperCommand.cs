@@ -31,6 +31,7 @@ namespace Membership.KeeperContract;
 [JsonDerivedType(typeof(ConfigureWatchdog), "guard")]
 [JsonDerivedType(typeof(SetClusterState), "cluster")]
 [JsonDerivedType(typeof(SetRouters), "routers")]
+[JsonDerivedType(typeof(SetHookCondition), "hook-condition")]
 [JsonDerivedType(typeof(OrderCopy), "order-copy")]
 [JsonDerivedType(typeof(AttributeAnswer), "attribute-answer")]
 [JsonDerivedType(typeof(SetBalancers), "balancers")]
@@ -331,6 +332,14 @@ public abstract record KeeperCommand
     /// <summary>Replaces the virtual routers for which the keeper listens, and advertises while it holds their addresses.</summary>
     /// <param name="Ending">The names of the routers that no node is going to take over. These resign when they are stopped.</param>
     public sealed record SetRouters(IReadOnlyList<VirtualRouterSpec> Routers, IReadOnlyList<string> Ending) : KeeperCommand;
+
+    /// <summary>
+    /// Reports this node's condition for a hook that has commands for a standby. The keeper runs a command only if the condition differs
+    /// from the one that it last announced in this boot, so the daemon may repeat it. There is no response.
+    /// </summary>
+    /// <param name="Name">The resource name. The name and the settings are as in <see cref="Start"/>.</param>
+    public sealed record SetHookCondition(
+        string Name, [property: JsonConverter(typeof(JsonTextConverter))] string Settings, HookCondition Condition) : KeeperCommand;
 
     /// <summary>
     /// Changes a copy of a resource with roles, and cancels the previous order if that is still in progress. The response is

@@ -22,6 +22,7 @@ internal static class KeeperMessageValidator
         KeeperEvent.CopyObserved copy => Enum.IsDefined(copy.Data.Activity),
         KeeperEvent.Inventory holding => holding.Resources.All(static each => Enum.IsDefined(each.State) && IsValid(each.Policy)),
         KeeperCommand.StopUnmanaged stop => stop.StopTimeoutMs is >= 0 and <= int.MaxValue,
+        KeeperCommand.SetHookCondition hook => Enum.IsDefined(hook.Condition),
         KeeperCommand.Alert alert => alert is { Command.Count: > 0, TimeoutMs: > 0 },
         KeeperCommand.SetExpiryPolicy set => IsValid(set.Policy),
         KeeperEvent.ExpiryPolicySet set => IsValid(set.Policy),

@@ -1,18 +1,19 @@
 using System.Globalization;
+using Membership.Links;
 
 namespace Membership.Failover;
 
 /// <summary>One entry of <see cref="ResourceSpec.Probes"/>: a command whose result ranks or excludes nodes.</summary>
 /// <remarks>
 /// The replicated text of a probe with default settings is its words, joined with spaces. Any other begins with its settings, as
-/// NAME=NUMBER, and has its words percent-encoded.
+/// NAME=NUMBER, and has its words percent-encoded. If only some nodes run it, their ids stand between the settings and the words.
 /// </remarks>
 public sealed record ResourceProbe(IReadOnlyList<string> Command)
 {
     /// <summary>Marks a required probe. It exceeds all configured weights, which is all that protocol version 5 makes of it.</summary>
     public const int RequiredWeight = 100_000;
 
-    private const string WeightName = "weight=", EmptyWord = "%00", PassPrefix = "passes ";
+    private const string WeightName = "weight=", RunOnName = "run_on=", EmptyWord = "%00", PassPrefix = "passes ";
     private const int SettingCount = 6, ScoreCount = 2;
     private static readonly string RequiredPrefix = string.Create(CultureInfo.InvariantCulture, $"{WeightName}{RequiredWeight} ");
 
@@ -31,13 +32,21 @@ public sealed record ResourceProbe(IReadOnlyList<string> Command)
 
     public int Rise { get; init; } = 2;
 
+    /// <summary>The ids of the nodes that run the command, or null for all. On the others the probe passes.</summary>
+    public IReadOnlyList<uint>? RunOn { get; init; }
+
+    public bool RunsOn(NodeId node) => RunOn?.Contains(node.Value) != false;
+
     public static ResourceProbe Parse(string text)
     {
         ArgumentNullException.ThrowIfNull(text);
         var words = text.Split(' ');
         if (!HasSettings(text) || words.Length <= SettingCount) return new(words);
-        return new([.. words.Skip(SettingCount).Select(static word => word == EmptyWord ? "" : Uri.UnescapeDataString(word))])
+        var hasNodes = words.Length > SettingCount + 1 && words[SettingCount].StartsWith(RunOnName, StringComparison.Ordinal);
+        var command = words.Skip(hasNodes ? SettingCount + 1 : SettingCount);
+        return new([.. command.Select(static word => word == EmptyWord ? "" : Uri.UnescapeDataString(word))])
         {
+            RunOn = hasNodes ? [.. words[SettingCount].Split(',').Select(static id => (uint)ReadNumber(id))] : null,
             Weight = ReadNumber(words[0]),
             Tolerance = ReadNumber(words[1]),
             EveryMs = ReadNumber(words[2]),
@@ -59,7 +68,7 @@ public sealed record ResourceProbe(IReadOnlyList<string> Command)
         return string.Create(
             CultureInfo.InvariantCulture,
             $"{WeightName}{Weight} tolerance={Tolerance} every_ms={EveryMs} timeout_ms={TimeoutMs} fall={Fall} rise={Rise} ")
-            + string.Join(' ', words);
+            + (RunOn is null ? "" : $"{RunOnName}{string.Join(',', RunOn)} ") + string.Join(' ', words);
     }
 
     /// <summary>Returns true for the text of a probe that excludes a node while it fails there.</summary>

@@ -12,12 +12,12 @@ public class HookFailureTests
     public void Failed_started_command_is_reported_until_the_next_command_begins()
     {
         var failures = new HookFailures(_time);
-        var report = failures.Begin("web", isStarted: true);
+        var report = failures.Begin("web", HookEvent.Started);
 
         report("exit 1");
         _time.Advance(TimeSpan.FromDays(1));
         Assert.Equal("its started command failed: exit 1", Assert.Single(failures.Warnings).Text);
-        failures.Begin("web", isStarted: false);
+        failures.Begin("web", HookEvent.Stopped);
         report("a late result");
         Assert.Empty(failures.Warnings);
     }
@@ -26,7 +26,7 @@ public class HookFailureTests
     public async Task Failed_stopped_command_is_reported_for_ten_minutes()
     {
         var failures = new HookFailures(_time);
-        failures.Begin("web", isStarted: false)("exit 1");
+        failures.Begin("web", HookEvent.Stopped)("exit 1");
         var ended = new TaskCompletionSource();
         failures.Changed += ended.SetResult;
 

@@ -21,7 +21,9 @@ public class ProbeTests
         await RequestProbeAsync(daemon, 3, TimeoutMs, "/no/such/program");
         await RequestProbeAsync(daemon, 4, TimeoutMs, flood);
         await RequestProbeAsync(daemon, 5, TimeoutMs, "/usr/bin/test", "-e", keeper.Directory);
+        await RequestProbeAsync(daemon, 6, TimeoutMs, "/bin/sh", "-c", "test \"$MEMBERSHIP_NODE\" = n1");
 
+        Assert.True(await WaitForProbeResultAsync(daemon, 6));
         Assert.Equal(
             [true, false, false, true],
             [

@@ -18,7 +18,7 @@ public static class NodeRemoval
         var resources = (editor.Find(["resources"]) as SequenceSpan)?.Items.OfType<MappingSpan>() ?? [];
         foreach (var name in resources.Select(static item => item.GetScalarText("name")).OfType<string>())
         {
-            foreach (var key in (string[])["prefer", "only", "copies"])
+            foreach (var key in (string[])["prefer", "only", "copies", "run_on"])
             {
                 var value = editor.Find(["resources", name, key]);
                 IReadOnlyList<YamlSpan> items = value is ScalarSpan ? [value] : (value as SequenceSpan)?.Items ?? [];

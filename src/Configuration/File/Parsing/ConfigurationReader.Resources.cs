@@ -111,7 +111,7 @@ public sealed partial class ConfigurationReader
             Restarts = (int)map.ReadNumber("restarts"),
             StopTimeout = stopTimeout,
             PinsDefaultStopTimeout = stopTimeout == ResourceSpec.StopTimeoutDefault && map.Find("stop_timeout") is not null,
-            Probes = ProbeReader.Read(map),
+            Probes = ProbeReader.Read(map, nodes),
             Exclusive = isExclusive,
             MustNotFreeze = !map.ReadFlag("freeze"),
             Grace = map.Find("grace") is null ? null : map.ReadDuration("grace", TimeSpan.Zero),
@@ -126,7 +126,7 @@ public sealed partial class ConfigurationReader
         return resource;
     }
 
-    private ReplicationSpec ReadReplication(YamlMapBinder map, List<NodeConfiguration> nodes)
+    private static ReplicationSpec ReadReplication(YamlMapBinder map, List<NodeConfiguration> nodes)
     {
         map.Require("copies", "List the nodes that have a copy of the data, such as copies: [n1, n2].");
         return new ReplicationSpec
@@ -136,7 +136,7 @@ public sealed partial class ConfigurationReader
         };
     }
 
-    private List<NodeId> ReadCopyNodes(YamlMapBinder map, List<NodeConfiguration> nodes, List<NodeId> only)
+    private static List<NodeId> ReadCopyNodes(YamlMapBinder map, List<NodeConfiguration> nodes, List<NodeId> only)
     {
         if (map.Find("copies") is YamlList { Items.Count: > 0 })
         {
@@ -187,7 +187,7 @@ public sealed partial class ConfigurationReader
         return (Failback.Never, TimeSpan.Zero);
     }
 
-    private List<NodeId> ReadPreferredNodes(YamlMapBinder map, List<NodeConfiguration> nodes, List<NodeId> only)
+    private static List<NodeId> ReadPreferredNodes(YamlMapBinder map, List<NodeConfiguration> nodes, List<NodeId> only)
     {
         var prefer = ReadNodeNames(map, "prefer", nodes);
         var excluded = only.Count == 0 ? [] : prefer.Except(only).ToList();
@@ -201,7 +201,7 @@ public sealed partial class ConfigurationReader
     internal static string FormatNodeNames(IEnumerable<NodeId> chosen, IReadOnlyList<NodeConfiguration> nodes) =>
         string.Join(", ", chosen.Select(id => nodes.First(node => node.Id == id).Name));
 
-    private List<NodeId> ReadNodeNames(YamlMapBinder map, string key, List<NodeConfiguration> nodes)
+    internal static List<NodeId> ReadNodeNames(YamlMapBinder map, string key, IReadOnlyList<NodeConfiguration> nodes)
     {
         List<NodeId> chosen = [];
         if (nodes.Count == 0) return chosen;   // already reported as an error in the nodes section
@@ -209,12 +209,12 @@ public sealed partial class ConfigurationReader
             key, "the name or id of a node", $"Example: {key}: [{Printable.Escape(nodes[0].Name)}]."))
         {
             if (FindNode(nodes, text) is not { } node)
-                _errors.Add(
+                map.Errors.Add(
                     at, path,
                     () => $"is {Printable.Quote(text)}, which is not a configured node. "
                         + $"{SuggestNearest(text, nodes.Select(each => each.Name), "Use a name from the nodes section.")}");
             else if (chosen.Contains(node.Id))
-                _errors.Add(at, path, () => $"is {text}, which is already in the list. Delete the duplicate.");
+                map.Errors.Add(at, path, () => $"is {text}, which is already in the list. Delete the duplicate.");
             else chosen.Add(node.Id);
         }
         if (map.Find(key) is YamlList { Items.Count: 0 })
@@ -222,10 +222,10 @@ public sealed partial class ConfigurationReader
         return chosen;
     }
 
-    private static NodeConfiguration? FindNode(List<NodeConfiguration> nodes, string text) =>
-        nodes.Find(node => node.Name == text)
+    private static NodeConfiguration? FindNode(IReadOnlyList<NodeConfiguration> nodes, string text) =>
+        nodes.FirstOrDefault(node => node.Name == text)
         ?? (ushort.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var id)
-            ? nodes.Find(node => node.Id.Value == id)
+            ? nodes.FirstOrDefault(node => node.Id.Value == id)
             : null);
 
     private string? ReadColocation(YamlMapBinder map, string key, string self)

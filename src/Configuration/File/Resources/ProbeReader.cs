@@ -55,13 +55,20 @@ internal static class ProbeReader
                 + "only after a first result. Conflicts with `weight`.",
             Default = false,
         },
+        new("run_on", Names)
+        {
+            Meaning = "The nodes that run the probe. On the others it counts as passed. Use one probe for each node if the command "
+                + "differs, or read the node's name from `MEMBERSHIP_NODE`.",
+            DefaultText = "all nodes",
+            RangeText = "a node or a list, by name or id",
+        },
     ])
     {
         Example = """{ "command": ["/usr/bin/pidof", "haproxy"] }""",
     };
 
     /// <summary>Returns the replicated texts of the probes.</summary>
-    public static List<string> Read(YamlMapBinder resource)
+    public static List<string> Read(YamlMapBinder resource, IReadOnlyList<NodeConfiguration> nodes)
     {
         var (items, tolerance) = (resource.ReadList("probes", Remedy), (int)resource.ReadNumber("probe_tolerance"));
         if (items.Count > ConfigurationLimits.HealthCommandsMax)
@@ -74,7 +81,7 @@ internal static class ProbeReader
         foreach (var (index, item) in items.Index())
         {
             var path = $"{resource.PathOf("probes")}[{index}]";
-            if ((item is YamlMap ? ReadMap(resource, item, path) : ReadLine(resource, item, path)) is { } probe)
+            if ((item is YamlMap ? ReadMap(resource, item, path, nodes) : ReadLine(resource, item, path)) is { } probe)
                 probes.Add((probe with { Tolerance = tolerance }).ToString());
         }
 
@@ -89,7 +96,7 @@ internal static class ProbeReader
         return null;
     }
 
-    private static ResourceProbe? ReadMap(YamlMapBinder resource, YamlNode item, string path)
+    private static ResourceProbe? ReadMap(YamlMapBinder resource, YamlNode item, string path, IReadOnlyList<NodeConfiguration> nodes)
     {
         const string Program = "[/usr/bin/pidof, haproxy]";
         if (resource.ReadSection(item, path, Remedy, Keys) is not { } map) return null;
@@ -104,6 +111,7 @@ internal static class ProbeReader
             Fall = (int)map.ReadNumber("fall"),
             Rise = (int)map.ReadNumber("rise"),
             Weight = isRequired ? ResourceProbe.RequiredWeight : (int)map.ReadNumber("weight"),
+            RunOn = SharedResourceKeys.ReadRunOn(map, nodes),
         };
     }
 }

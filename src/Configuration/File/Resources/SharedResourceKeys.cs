@@ -63,6 +63,12 @@ internal static class SharedResourceKeys
         return name;
     }
 
+    /// <summary>Returns the ids of the nodes in <c>run_on</c>, in ascending order, or null for all nodes.</summary>
+    public static List<uint>? ReadRunOn(YamlMapBinder map, IReadOnlyList<NodeConfiguration> nodes) =>
+        ConfigurationReader.ReadNodeNames(map, "run_on", nodes) is [_, ..] chosen
+            ? [.. chosen.Select(static node => (uint)node.Value).Order()]
+            : null;
+
     public static string? ReadInterface(YamlMapBinder map)
     {
         const string Form = "the name of a network interface";

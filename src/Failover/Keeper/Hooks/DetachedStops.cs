@@ -3,8 +3,8 @@ using System.Collections.Concurrent;
 namespace Membership.Keeper.Hooks;
 
 /// <summary>
-/// The latest <c>stopped</c> command of each hook with <c>wait: false</c>. When this node gets the hook back at once, as after a pause,
-/// that command must not finish after the next <c>started</c> and undo it. Thread-safe.
+/// The latest <c>stopped</c> or <c>faulted</c> command of each hook with <c>wait: false</c>. When this node gets the hook at once, as after
+/// a pause, that command must not finish after the next one and undo it. Thread-safe.
 /// </summary>
 internal sealed class DetachedStops(TimeProvider time)
 {
@@ -15,7 +15,7 @@ internal sealed class DetachedStops(TimeProvider time)
 
     public void Add(string hook, Task exited) => _latest[hook] = (exited, time.GetTimestamp());
 
-    /// <summary>Waits for the hook's <c>stopped</c> command. Returns false if that is still running after <see cref="WaitMax"/>.</summary>
+    /// <summary>Waits for the hook's latest command. Returns false if that is still running after <see cref="WaitMax"/>.</summary>
     public async Task<bool> WaitAsync(string hook, CancellationToken cancellationToken)
     {
         if (!_latest.TryGetValue(hook, out var stop)) return true;

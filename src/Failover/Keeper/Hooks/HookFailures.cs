@@ -5,7 +5,7 @@ namespace Membership.Keeper.Hooks;
 /// <summary>The hooks whose latest command on this node has failed. Thread-safe.</summary>
 internal sealed class HookFailures(TimeProvider time)
 {
-    /// <summary>How long the failure of a <c>stopped</c> command is reported, because no later command may ever run here.</summary>
+    /// <summary>How long the failure of a command on a standby is reported, because no later command may ever run here.</summary>
     private static readonly TimeSpan StoppedFailureLifetime = TimeSpan.FromMinutes(10);
 
     private readonly Lock _gate = new();
@@ -22,8 +22,10 @@ internal sealed class HookFailures(TimeProvider time)
     }
 
     /// <summary>Forgets the hook's earlier failure. Returns the function that reports a failure of the command that begins now.</summary>
-    public Action<string> Begin(string hook, bool isStarted)
+    public Action<string> Begin(string hook, HookEvent what)
     {
+        var isStarted = what == HookEvent.Started;
+        var key = isStarted ? "started" : what == HookEvent.Stopped ? "stopped" : "faulted";
         var command = new Command();
         Command? earlier;
         lock (_gate)
@@ -36,7 +38,7 @@ internal sealed class HookFailures(TimeProvider time)
         return text =>
         {
             SetFailure(command, new ScanWarning(
-                hook, "hook-failed", SingleLineText.Sanitize($"its {(isStarted ? "started" : "stopped")} command failed: {text}"),
+                hook, "hook-failed", SingleLineText.Sanitize($"its {key} command failed: {text}"),
                 isStarted ? $"mbr resource restart {hook}" : ""));
             if (!isStarted) ExpireAsync(command).LogOnFailure($"reporting the failure of {hook}");
         };

@@ -1,4 +1,3 @@
-using Membership.Keeper.Fencing;
 using Membership.Keeper.Processes;
 using Membership.Keeper.Resources;
 using Membership.KeeperContract;
@@ -10,8 +9,7 @@ namespace Membership.Keeper.Hooks;
 /// The <c>hook</c> resource type: runs a command when this node acquires or releases the resources that the hook is colocated with. A
 /// failed command is reported, but does not fail the resource.
 /// </summary>
-internal sealed class HookResource(RunContext run, ChildProcesses children, HookOutputs outputs, HookFailures failures, DetachedStops stops)
-    : IResource, IChangesChecks
+internal sealed class HookResource(RunContext run, KeeperServices services, HookOutputs outputs) : IResource, IChangesChecks
 {
     /// <summary>The timeout of the <c>started</c> command, and so the longest that dependent resources wait for the hook.</summary>
     private static readonly TimeSpan StartedCommandTimeout = TimeSpan.FromSeconds(30);
@@ -23,7 +21,7 @@ internal sealed class HookResource(RunContext run, ChildProcesses children, Hook
     private static readonly TimeSpan StoppedCommandTimeoutMin = TimeSpan.FromSeconds(10);
 
     private readonly TaskCompletionSource<string> _ended = new();
-    private HookSettings _settings = HookSettings.Parse(run.Record.Settings);
+    private HookCommands _commands = new(run.Record.Name, run.Record.Settings, services.Children, services.HookFailures, run.Log);
     private bool _isStarted;
     private bool _isInterrupted;
 
@@ -37,29 +35,37 @@ internal sealed class HookResource(RunContext run, ChildProcesses children, Hook
 
     public async Task StartAsync(CancellationToken cancellationToken)
     {
+        services.Hooks.Hold(run.Record.Name);
+
         // A stop during this wait runs no command, because the earlier one is still the last.
-        if (_settings.Started is not null && !await stops.WaitAsync(run.Record.Name, cancellationToken))
+        if (_commands.Settings.Started is not null && !await services.Hooks.WaitAsync(run.Record.Name, cancellationToken))
             run.Log("its stopped command is still running; the started command no longer waits for it");
         _isStarted = true;
-        await RunCommandAsync(isStarted: true, StartedCommandTimeout, cancellationToken);
+        if (!_commands.Settings.IsDetached) await RunCommandAsync(HookEvent.Started, StartedCommandTimeout, cancellationToken);
+        else _commands.RunDetachedAsync(HookEvent.Started).LogOnFailure($"waiting for a command of {run.Record.Name}");
     }
 
     /// <remarks>An interrupted <c>stopped</c> command is harmless, because the next one reports the same event.</remarks>
-    public void Adopt(ProcessKey? mainProcess) =>
-        (_isStarted, _isInterrupted) = (true, run.Record.State is RunState.Starting && !_settings.IsDetached);
+    public void Adopt(ProcessKey? mainProcess)
+    {
+        services.Hooks.Hold(run.Record.Name);
+        (_isStarted, _isInterrupted) = (true, run.Record.State is RunState.Starting && !_commands.Settings.IsDetached);
+    }
 
     public Task<HealthCheckResult> CheckHealthAsync(CancellationToken cancellationToken) => Task.FromResult(HealthCheckResult.Healthy);
 
     public bool HasPrerequisites => true;
 
-    public void SetChecks(string json) => _settings = HookSettings.Parse(json);
+    public void SetChecks(string json) => _commands = new(run.Record.Name, json, services.Children, services.HookFailures, run.Log);
 
     public async Task StopAsync(TimeSpan timeout)
     {
-        if (!_isStarted) return;
+        var isDetached = _commands.Settings.IsDetached;
+        services.Hooks.Release(run.Record.Name, _isStarted && isDetached ? _commands : null);
+        if (!_isStarted || isDetached) return;
         if (_isInterrupted) await TerminateInterruptedAsync(timeout);
         await RunCommandAsync(
-            isStarted: false, timeout > StoppedCommandTimeoutMin ? timeout : StoppedCommandTimeoutMin, CancellationToken.None);
+            HookEvent.Stopped, timeout > StoppedCommandTimeoutMin ? timeout : StoppedCommandTimeoutMin, CancellationToken.None);
     }
 
     /// <remarks>
@@ -81,37 +87,18 @@ internal sealed class HookResource(RunContext run, ChildProcesses children, Hook
                 sendSigterm: timeout > TimeSpan.Zero, () => run.Time.GetElapsedTime(startedAt) >= timeout, static () => { });
     }
 
-    private async Task RunCommandAsync(bool isStarted, TimeSpan timeout, CancellationToken cancellationToken)
+    private async Task RunCommandAsync(HookEvent what, TimeSpan timeout, CancellationToken cancellationToken)
     {
-        var onFailure = failures.Begin(run.Record.Name, isStarted);
-        if ((isStarted ? _settings.Started : _settings.Stopped) is not { } command) return;
+        var report = _commands.Begin(what);
+        if (_commands.Find(what) is not { } command) return;
         try
         {
-            if (_settings.IsDetached) StartDetached(command, isStarted, Report);
-            else Report(await RunToEndAsync(command, timeout, cancellationToken));
+            if (await RunToEndAsync(command, timeout, cancellationToken) is { } failure) report(failure);
         }
         catch (ResourceException startError)
         {
-            Report(startError.Message);
+            report(startError.Message);
         }
-
-        void Report(string? failure)
-        {
-            if (failure is null) return;
-            var text = SecretFile.Hide(failure, run.Record.Settings);
-            run.Log(text);
-            onFailure(text);
-        }
-    }
-
-    /// <summary>The output is discarded, so that the command and its children do not depend on a keeper that reads it.</summary>
-    private void StartDetached(IReadOnlyList<string> command, bool isStarted, Action<string?> onExit)
-    {
-        var (_, exited) = Spawn(command, $"MEMBERSHIP_HOOK={run.Record.Name}", "/dev/null");
-        if (!isStarted) stops.Add(run.Record.Name, exited);
-        ReportExitAsync().LogOnFailure($"waiting for a command of {run.Record.Name}");
-
-        async Task ReportExitAsync() => onExit(await exited is { IsSuccess: false } status ? $"{command[0]} {status}" : null);
     }
 
     /// <summary>Returns why the command has failed, or null.</summary>
@@ -119,7 +106,7 @@ internal sealed class HookResource(RunContext run, ChildProcesses children, Hook
     {
         var output = outputs.Open(run.Record.Name);
         output.ForgetLastLine();
-        var (process, exited) = Spawn(command, run.MarkerVariable, output.Path);
+        var (process, exited) = _commands.Spawn(command, run.MarkerVariable, output.Path);
         try
         {
             var status = await exited.WaitAsync(timeout, run.Time, cancellationToken);
@@ -134,9 +121,4 @@ internal sealed class HookResource(RunContext run, ChildProcesses children, Hook
             throw;
         }
     }
-
-    private (ProcessKey Process, Task<ExitStatus> Exited) Spawn(IReadOnlyList<string> command, string marker, string output) =>
-        children.Start(new SpawnRequest(
-            new ProgramAccount(_settings.User, _settings.Group, _settings.Environment).Wrap(command), "/",
-            ProgramEnvironment.Build(_settings.Environment, marker), output));
 }

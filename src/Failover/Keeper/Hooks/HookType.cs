@@ -8,11 +8,10 @@ namespace Membership.Keeper.Hooks;
 internal sealed class HookType(KeeperServices services) : IResourceType
 {
     private readonly HookOutputs _outputs = new(new OutputFolders(services.Directory, services.Time));
-    private readonly DetachedStops _stops = new(services.Time);
 
     public ResourceDescriptor Descriptor => ResourceDescriptor.For<HookSettings>();
 
-    public IResource Create(RunContext run) => new HookResource(run, services.Children, _outputs, services.HookFailures, _stops);
+    public IResource Create(RunContext run) => new HookResource(run, services, _outputs);
 
     public Task PrepareAdoptionAsync(IReadOnlyList<StoredRun> records)
     {

@@ -51,4 +51,5 @@ internal sealed record BootScoped<T>(string Boot, T Content);
     RespectRequiredConstructorParameters = true)]
 [JsonSerializable(typeof(BootScoped<KeeperCommand.SetClusterState>), TypeInfoPropertyName = "Cluster")]
 [JsonSerializable(typeof(BootScoped<Dictionary<string, StoredAttribute>>), TypeInfoPropertyName = "Attributes")]
+[JsonSerializable(typeof(BootScoped<Dictionary<string, bool>>), TypeInfoPropertyName = "FaultedHooks")]
 internal sealed partial class BootScopedJsonContext : JsonSerializerContext;

@@ -33,5 +33,7 @@ internal sealed record KeeperServices(string Directory, LeasePage LeasePage, Lea
 
     public HookFailures HookFailures { get; } = new(Time);
 
+    public HookNotifier Hooks => LazyInitializer.EnsureInitialized(ref field, () => new HookNotifier(this));
+
     public FailedRunOutputs FailedOutputs { get; } = new();
 }

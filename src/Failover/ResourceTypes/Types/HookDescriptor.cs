@@ -4,7 +4,8 @@ namespace Membership.ResourceTypes;
 internal sealed class HookDescriptor() : ResourceDescriptor<HookSettings>("hook")
 {
     public override string AddLocalFacts(string settings, LocalFacts facts) =>
-        Change(settings, each => each with { Environment = facts.AddNamesTo(each.Environment) });
+        Change(settings, each =>
+            (each.RunsOn(facts.NodeId) ? each : RemoveCommands(each)) with { Environment = facts.AddNamesTo(each.Environment) });
 
     public override bool IsNotification(string settings) => SettingsJson.TryRead<HookSettings>(settings) is { IsDetached: true };
 
@@ -13,7 +14,13 @@ internal sealed class HookDescriptor() : ResourceDescriptor<HookSettings>("hook"
     {
         Started = settings.IsDetached ? source?.Started : settings.Started,
         Stopped = settings.IsDetached ? source?.Stopped : settings.Stopped,
+        Faulted = source?.Faulted,
+        OnStandby = source?.OnStandby ?? false,
+        RunOn = settings.IsDetached ? source?.RunOn : settings.RunOn,
         StartTimeoutMs = source?.StartTimeoutMs,
         Health = source?.Health,
     };
+
+    private static HookSettings RemoveCommands(HookSettings settings) =>
+        settings with { Started = null, Stopped = null, Faulted = null, OnStandby = false, StartTimeoutMs = null, Health = null };
 }

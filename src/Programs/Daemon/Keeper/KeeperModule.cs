@@ -20,7 +20,8 @@ internal sealed class KeeperModule(
     [
         activation.RunAsync(cancellationToken),
         keeper.FenceTasks.RunAsync(node.Host, keeper.Fencing, node.CurrentConfiguration, node.LocalNodeId, cancellationToken),
-        new ProbeScheduler(node.LocalNodeId, node.Host, resources, keeper.Probes, TimeProvider.System).RunAsync(cancellationToken),
+        new ProbeScheduler(node.LocalNodeId, node.Host, resources, keeper.Probes, keeper.Status, TimeProvider.System)
+            .RunAsync(cancellationToken),
     ];
 
     public Task HandOverAsync(bool isSigTerm)

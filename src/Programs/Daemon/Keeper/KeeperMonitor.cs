@@ -14,7 +14,8 @@ namespace Membership.Daemon.Keeper;
 internal sealed class KeeperMonitor(
     KeeperConnection link, RingHost host,
     KeeperStatus status, ResourceHistory resources, NodeId self, IReadOnlyList<ResourceSpec> startupResources,
-    Func<IReadOnlyList<ResourceSpec>> getOwnResources, ClusterStatePublisher? clusterState, RouterPublisher routers, TimeProvider time)
+    Func<IReadOnlyList<ResourceSpec>> getOwnResources, ClusterStatePublisher? clusterState, RouterPublisher routers,
+    HookPublisher hooks, TimeProvider time)
 {
     private readonly KeeperHeartbeat _heartbeat = new(
         command => link.SendAsync(command, CancellationToken.None).AsTask(), isFrozen => status.IsFrozen = isFrozen);
@@ -63,6 +64,7 @@ internal sealed class KeeperMonitor(
     {
         if (clusterState is not null) await clusterState.SendIfChangedAsync(cancellationToken);
         await routers.SendIfChangedAsync(cancellationToken);
+        await hooks.SendIfChangedAsync(cancellationToken);
     }
 
     /// <summary>The routers go first, because an address is not ready until its router has listened.</summary>

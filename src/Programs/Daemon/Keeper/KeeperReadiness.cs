@@ -1,6 +1,7 @@
 using Membership.Failover;
 using Membership.KeeperContract;
 using Membership.Links;
+using Membership.ResourceTypes;
 
 namespace Membership.Daemon.Keeper;
 
@@ -18,6 +19,7 @@ internal static class KeeperReadiness
         var byName = resources.ToDictionary(static spec => spec.Name);
         var mounts = new ConfiguredMounts(resources, self);
         return resources.Where(spec => spec.MayRunOn(self) && !spec.Capabilities.RunsInClient && isSelected(spec))
+            .Where(spec => spec.FindSettings<HookSettings>()?.RunsOn(self.Value) != false)
             .Select(spec => new KeeperCommand.AddReadinessTarget(spec.Name, spec.Type, spec.Settings, StartsAfterOthers(spec, byName))
             {
                 StopTimeoutMs = (long?)spec.ConfiguredStopTimeout?.TotalMilliseconds,

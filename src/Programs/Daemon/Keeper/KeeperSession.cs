@@ -165,15 +165,16 @@ internal sealed class KeeperSession(
         var balancers = new KeeperBalancerClient(link, self, host, resources, GetConfiguredResources, ResolvePath);
         var routers = new RouterPublisher(link, self, host, resources, GetConfiguredResources, ResolvePath);
         if (inventory.HasRouters) routers.KeeperHasRouters = true;
+        var hooks = new HookPublisher(link, self, resources, keeper.Status, AddEnvironment);
         var firstProbe = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         var watchdogController = new KeeperWatchdogClient(node, link, host, keeper.Status, watchdog, logger, time);
         var monitor = new KeeperMonitor(
-            link, host, keeper.Status, resources, self, StartupResources, GetConfiguredResources, clusterState, routers, time);
+            link, host, keeper.Status, resources, self, StartupResources, GetConfiguredResources, clusterState, routers, hooks, time);
         keeper.Probes.OnConnected(link.SendAsync);
         keeper.Fencing.OnConnected(link.SendAsync);
         List<Task> work =
         [
-            StopDaemonOnFailure(ForwardCommandsAsync(link, commands, clusterState, routers, balancers, inventory, ended.Token)),
+            StopDaemonOnFailure(ForwardCommandsAsync(link, commands, clusterState, routers, hooks, balancers, inventory, ended.Token)),
             StopDaemonOnFailure(balancers.RunAsync(ended.Token)),
         ];
         await host.InvokeAsync(loop => BeginProbing(loop, inventory, firstProbe), cancellationToken);
@@ -279,7 +280,7 @@ internal sealed class KeeperSession(
 
     private async Task ForwardCommandsAsync(
         KeeperConnection link, ChannelReader<KeeperCommand> commands, ClusterStatePublisher? clusterState, RouterPublisher routers,
-        KeeperBalancerClient balancers, KeeperEvent.Inventory inventory, CancellationToken cancellationToken)
+        HookPublisher hooks, KeeperBalancerClient balancers, KeeperEvent.Inventory inventory, CancellationToken cancellationToken)
     {
         try
         {
@@ -300,6 +301,7 @@ internal sealed class KeeperSession(
                 if (batch.Exists(static each => each is KeeperCommand.Start or KeeperCommand.Stop or KeeperCommand.Scan))
                     await routers.SendIfChangedAsync(cancellationToken);
                 if (batch.Exists(static each => each is KeeperCommand.Start)) await balancers.SendIfChangedAsync(cancellationToken);
+                if (batch.Exists(static each => each is KeeperCommand.Stop)) await hooks.SendIfChangedAsync(cancellationToken);
                 if (!await link.SendAllAsync(batch, cancellationToken)) return;
             }
 

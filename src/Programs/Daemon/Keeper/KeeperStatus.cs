@@ -20,6 +20,9 @@ internal sealed class KeeperStatus(KeeperLease lease)
     /// <summary>The keeper's latest watchdog status, or null if it has reported none or is disconnected.</summary>
     public KeeperEvent.WatchdogStatus? Watchdog { get; set; }
 
+    /// <summary>The verdicts of this node's probes, as <see cref="ProbeScheduler"/> has last reported them.</summary>
+    public IReadOnlyList<string> FailedProbes { get; set; } = [];
+
     /// <summary>The connected keeper has failed the handshake, because it is too old.</summary>
     public bool IsRefused
     {

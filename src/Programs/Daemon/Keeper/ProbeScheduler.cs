@@ -12,8 +12,10 @@ namespace Membership.Daemon.Keeper;
 /// <param name="host">Runs work on the ring thread.</param>
 /// <param name="states">Provides the active resource definitions.</param>
 /// <param name="keeper">Runs the probes outside the daemon's sandbox.</param>
+/// <param name="status">Gets the verdicts before the node does, so that a stop that they cause finds them there.</param>
 /// <param name="time">The clock that schedules the probes.</param>
-internal sealed class ProbeScheduler(NodeId self, RingHost host, ResourceHistory states, KeeperProbeClient keeper, TimeProvider time)
+internal sealed class ProbeScheduler(
+    NodeId self, RingHost host, ResourceHistory states, KeeperProbeClient keeper, KeeperStatus status, TimeProvider time)
 {
     private static readonly TimeSpan PeriodMin = TimeSpan.FromMilliseconds(100);
 
@@ -76,7 +78,7 @@ internal sealed class ProbeScheduler(NodeId self, RingHost host, ResourceHistory
         }
 
         if (!_tracker.ApplyProbeResults(outcomes)) return;
-        var failed = _tracker.FailedProbes;
+        var failed = status.FailedProbes = _tracker.FailedProbes;
         await host.InvokeAsync(loop => loop.Node.OnProbes(loop.Now, failed, loop), cancellationToken);
     }
 
@@ -88,7 +90,7 @@ internal sealed class ProbeScheduler(NodeId self, RingHost host, ResourceHistory
         var probe = ResourceProbe.Parse(text);
         var (every, timeout) = (TimeSpan.FromMilliseconds(probe.EveryMs), TimeSpan.FromMilliseconds(probe.TimeoutMs));
         var nextAt = Now + (every > PeriodMin ? every : PeriodMin);
-        var fails = !await keeper.RunProbeAsync(probe.Command, timeout, cancellationToken);
+        var fails = !probe.RunsOn(self) ? false : !await keeper.RunProbeAsync(probe.Command, timeout, cancellationToken);
 
         // A start may be waiting for the result.
         return (fails, fails is null && Now + RetryInterval < nextAt ? Now + RetryInterval : nextAt);

@@ -23,6 +23,8 @@ internal static class ResourceEnvironment
             KeeperCommand.SetHold { Active: { } active } release => release with { Active = CompleteTarget(active) },
             KeeperCommand.SetChecks change => change with { Configured = CompleteTarget(change.Configured) },
             KeeperCommand.StopUnmanaged stop => stop with { Target = CompleteTarget(stop.Target) },
+            KeeperCommand.SetHookCondition hook =>
+                hook with { Settings = Complete(hook.Name, ResourceDescriptor.For<HookSettings>().Name, hook.Settings) },
             _ => command,
         };
 

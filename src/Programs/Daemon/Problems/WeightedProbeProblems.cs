@@ -25,7 +25,8 @@ internal static class WeightedProbeProblems
         var failure = failed.Count == 1 ? $"probe {probes} fails" : $"probes {probes} fail";
 
         // The ids differ, so that the delay of the warning begins when the resource arrives on the node.
-        var problem = node == resource.Owner && failed.Count == resource.Spec.WeightedProbes.Count()
+        var problem = node == resource.Owner
+            && failed.Count == resource.Spec.WeightedProbes.Count(probe => ResourceProbe.Parse(probe).RunsOn(node))
             ? new Problem(
                 ProblemKind.WeightedProbesFail, name, ProblemLevel.Warning,
                 $"{name} may not be serving: it runs on {where}, where its {failure}.", $"Repair what is probed on {where}.")
