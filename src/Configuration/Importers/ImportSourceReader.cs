@@ -1,3 +1,4 @@
+using System.IO.Enumeration;
 using Membership.Import.Balancers;
 using Membership.Import.Corosync;
 using Membership.Import.Heartbeat;
@@ -51,9 +52,13 @@ public static class ImportSourceReader
             var machines = new List<(string, IReadOnlyList<UcarpSettings>)>();
             foreach (var (source, file, bytes) in sources.Zip(files, texts))
             {
-                List<UcarpSettings> all = [.. await ReadUcarpAsync(file, bytes, cancellationToken)];
+                // With several sources, a script may be the copy of another node's, so this host's files do not apply to it.
+                string? ReadInclude(string path) => Directory.Exists(source) ? ReadIncludeIn(source, path)
+                    : sources.Length == 1 ? LocalHostFacts.ReadSmallFile(path) : null;
+                List<UcarpSettings> all = [.. await ReadUcarpAsync(file, bytes, ReadInclude, cancellationToken)];
                 foreach (var otherFile in Directory.Exists(source) ? UcarpFilesIn(source).Where(other => other != file) : [])
-                    all.AddRange(await ReadUcarpAsync(otherFile, await ReadAsync(otherFile, cancellationToken), cancellationToken));
+                    all.AddRange(
+                        await ReadUcarpAsync(otherFile, await ReadAsync(otherFile, cancellationToken), ReadInclude, cancellationToken));
                 machines.Add((file, all));
             }
             return new UcarpConfiguration(string.Join(" and ", files), machines);
@@ -72,6 +77,13 @@ public static class ImportSourceReader
         if (corosyncIndexes.Count == 0)
             throw Usage(
                 $"{sources[0]} is a Pacemaker configuration, which does not contain the node addresses; specify the corosync.conf too");
+        if (corosyncIndexes.Count > 1
+            && corosyncIndexes.FindIndex(index => texts[index].AsSpan().IndexOf("totem"u8) < 0) is >= 0 and var odd)
+            throw Usage(
+                $"{sources[corosyncIndexes[odd]]} is "
+                + (string.IsNullOrWhiteSpace(TextFileDecoder.Decode(texts[corosyncIndexes[odd]]))
+                    ? "empty" : "neither a corosync.conf nor a Pacemaker configuration")
+                + $". To import Pacemaker's resources and fence devices, {PacemakerFile.ExportHint}");
         if (corosyncIndexes.Count > 1)
             throw Usage(
                 $"{sources[corosyncIndexes[1]]} is an extra file; specify only one corosync.conf, because it is the same on all nodes. "
@@ -96,9 +108,23 @@ public static class ImportSourceReader
         return sources.Where(source => !others.Contains(source));
     }
 
-    private static IEnumerable<string> UcarpFilesIn(string folder) =>
-        Directory.EnumerateFiles(folder, "vip-*.conf").Where(static file => Path.GetFileName(file) != UcarpCommonFileName)
-            .Order(StringComparer.Ordinal);
+    // Without vip-*.conf files, any file may start ucarp. A script and the settings that it reads define the same instance.
+    private static List<string> UcarpFilesIn(string folder)
+    {
+        var files = Directory.EnumerateFiles(folder).Order(StringComparer.Ordinal).ToList();
+        var numbered = files.FindAll(static file =>
+            Path.GetFileName(file) is not UcarpCommonFileName and var name
+            && FileSystemName.MatchesSimpleExpression("vip-*.conf", name, false));
+        if (numbered.Count > 0) return numbered;
+        var texts = files.ConvertAll(static file => (File: file, Text: LocalHostFacts.ReadSmallFile(file) ?? ""));
+        var scripts =
+            texts.FindAll(each => UcarpFile.ReadCommandLines(each.File, each.Text, path => ReadIncludeIn(folder, path)).Count > 0);
+        return (scripts.Count > 0 ? scripts : texts.FindAll(static each => UcarpFile.Read(each.File, each.Text).Count > 0))
+            .ConvertAll(static each => each.File);
+    }
+
+    private static string? ReadIncludeIn(string folder, string path) =>
+        LocalHostFacts.ReadSmallFile(Path.Join(folder, Path.GetFileName(path)));
 
     // If the source is a directory, returns the configuration file in it.
     private static string FindConfigurationFile(string source)
@@ -111,11 +137,12 @@ public static class ImportSourceReader
             ?? throw new ImportSourceException(
                 source,
                 $"the directory contains none of {HeartbeatNodeFiles.MainFile}, {KeepalivedFileName}, "
-                + $"{CorosyncFileName} and vip-001.conf");
+                + $"{CorosyncFileName} and vip-001.conf, and no script that starts ucarp");
     }
 
     // Settings shared by all virtual IPs of a node are in vip-common.conf. They apply unless the vip-*.conf file overrides them.
-    private static async Task<IReadOnlyList<UcarpSettings>> ReadUcarpAsync(string file, byte[] bytes, CancellationToken cancellationToken)
+    private static async Task<IReadOnlyList<UcarpSettings>> ReadUcarpAsync(
+        string file, byte[] bytes, Func<string, string?> readInclude, CancellationToken cancellationToken)
     {
         // The full path of a file always has a directory.
         var common = Path.Combine(Path.GetDirectoryName(Path.GetFullPath(file))!, UcarpCommonFileName);
@@ -128,7 +155,7 @@ public static class ImportSourceReader
                         .Split('\n')
                         .Where(line =>
                             line.Split('=') is not [var key, _, ..] || !$"\n{text}".Contains($"\n{key}=", StringComparison.Ordinal)));
-        return UcarpFile.Read(file, text);
+        return UcarpFile.Read(file, text, readInclude);
     }
 
     private static async Task<HeartbeatNodeFiles> ReadHeartbeatAsync(string source, CancellationToken cancellationToken)

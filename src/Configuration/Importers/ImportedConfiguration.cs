@@ -27,6 +27,9 @@ public sealed record ImportedNode(int Id, string Name, IReadOnlyList<IPEndPoint>
 /// <summary>The result of an import: another product's configuration translated to Membership settings.</summary>
 public sealed record ImportedConfiguration
 {
+    /// <summary>At up to three bytes for each character, the notes still leave room within the limit of 1 MiB for a file.</summary>
+    private const int NotesLengthMax = 256 * 1024;
+
     /// <summary>The cluster name.</summary>
     public required string ClusterName { get; init; }
 
@@ -123,7 +126,10 @@ public sealed record ImportedConfiguration
                 + $"{FormatVotes(node)}{FormatAttributes(node)}{FormatFence(node)} }}\n");
         }
         AppendResources(text);
-        foreach (var group in ImportNote.Sort(notes).GroupBy(static note => note.Kind))
+        var length = 0;
+        var shown = ImportNote.Sort(notes)
+            .TakeWhile(note => (length += $"# {Path.GetFileName(note.File)} {note.Line}: {note.Text}\n".Length) <= NotesLengthMax).ToList();
+        foreach (var group in shown.GroupBy(static note => note.Kind))
         {
             text.Append(CultureInfo.InvariantCulture, $"\n# {GetNoteHeading(group.Key)}\n");
             foreach (var note in group)
@@ -131,6 +137,9 @@ public sealed record ImportedConfiguration
                     CultureInfo.InvariantCulture,
                     $"# {(note.File.Length == 0 ? "line" : EscapeComment(Path.GetFileName(note.File)))}{(note.Line == 0 ? "" : $" {note.Line}")}: {EscapeComment(note.Text)}\n");
         }
+        if (shown.Count < notes.Count)
+            text.Append(
+                CultureInfo.InvariantCulture, $"\n# Notes that are only in the output of the import: {notes.Count - shown.Count}\n");
         return text.ToString();
     }
 

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.NetworkInformation;
 using Membership.Settings;
 using Membership.Text;
 
@@ -15,6 +16,9 @@ public sealed record LocalHostFacts(string HostName, IReadOnlyList<LocalAddress>
     /// <summary>Reads a text file. Returns null if it is missing, unreadable, or too large to be hand-written (over 64 KiB).</summary>
     public Func<string, string?> ReadText { get; init; } = static _ => null;
 
+    /// <summary>The addresses on the loopback interface.</summary>
+    public IReadOnlyList<IPAddress> LoopbackAddresses { get; init; } = [];
+
     /// <summary>A placeholder host with no name, addresses or files.</summary>
     public static LocalHostFacts Unknown { get; } = new("", [], static _ => false);
 
@@ -27,20 +31,28 @@ public sealed record LocalHostFacts(string HostName, IReadOnlyList<LocalAddress>
         LinkSubnetChecker.GetLocalAddresses(),
         File.Exists)
     {
-        ReadText = static file =>
-        {
-            try
-            {
-                return new FileInfo(file) is { Exists: true, Length: <= TextBytesMax }
-                    ? TextFileDecoder.Decode(File.ReadAllBytes(file))
-                    : null;
-            }
-            catch (Exception error) when (error is IOException or UnauthorizedAccessException)
-            {
-                return null;   // Treat an unreadable file as missing.
-            }
-        },
+        LoopbackAddresses =
+        [
+            .. NetworkInterface.GetAllNetworkInterfaces().Where(static nic => nic.NetworkInterfaceType == NetworkInterfaceType.Loopback)
+                .SelectMany(static nic => nic.GetIPProperties().UnicastAddresses).Select(static each => each.Address),
+        ],
+        ReadText = ReadSmallFile,
     };
+
+    /// <inheritdoc cref="ReadText"/>
+    internal static string? ReadSmallFile(string file)
+    {
+        try
+        {
+            return new FileInfo(file) is { Exists: true, Length: <= TextBytesMax }
+                ? TextFileDecoder.Decode(File.ReadAllBytes(file))
+                : null;
+        }
+        catch (Exception error) when (error is IOException or UnauthorizedAccessException)
+        {
+            return null;   // Treat an unreadable file as missing.
+        }
+    }
 
     /// <summary>Returns whether a systemd service unit of that name is installed on this host.</summary>
     public bool HasSystemdUnit(string name) => SystemdUnitDirectories.Any(folder => HasFile($"{folder}/{name}.service"));

@@ -11,6 +11,7 @@ internal sealed class RouterImportHarness : IDisposable
 {
     private static readonly LocalHostFacts Host = new("lb1", [new LocalAddress("eth0", IPAddress.Parse("10.0.0.1"))], static _ => false)
     {
+        LoopbackAddresses = [IPAddress.Loopback, IPAddress.Parse("10.0.1.250")],
         ReadText = static file => file == "/etc/services" ? "# ports\nhttp\t80/tcp\twww # web\n" : null,
     };
 

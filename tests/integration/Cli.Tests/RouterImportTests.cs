@@ -89,7 +89,7 @@ public sealed class RouterImportTests : IDisposable
             , type: ip, address: "10.0.0.101/32", interface: "eth0", same_node_as: "VI_1", split: serve-both }
             """, text, StringComparison.Ordinal);
         Assert.Contains("""
-            type: hook, started: ["/etc/keepalived/notify.sh", "master"], stopped: ["/etc/keepalived/notify.sh", "backup"], wait: false
+            type: hook, started: ["/etc/keepalived/notify.sh", "master"], stopped: ["/etc/keepalived/notify.sh", "backup"], on_standby: true
             """, text, StringComparison.Ordinal);
     }
 
@@ -232,7 +232,11 @@ public sealed class RouterImportTests : IDisposable
     [Theory]
     [InlineData(
         "notify_backup /etc/a.sh\nnotify_fault /etc/b.sh",
-        "notify_fault /etc/b.sh: not imported; notify_backup runs whenever the node releases the virtual IP")]
+        "stopped: [\"/etc/a.sh\"], faulted: [\"/etc/b.sh\"], on_standby: true, wait: false")]
+    [InlineData("notify_fault /etc/b.sh", "type: hook, faulted: [\"/etc/b.sh\"], wait: false")]
+    [InlineData("notify_fault /etc/b.sh\nstate MASTER", "/sys/class/net/eth0/carrier")]
+    [InlineData("notify_backup /etc/a.sh\nnotify_stop /etc/b.sh", "notify_stop /etc/b.sh: not imported; notify_backup also runs")]
+    [InlineData("notify_stop /etc/a.sh", "stopped: [\"/etc/a.sh\"], wait: false")]
     [InlineData("notify_master \"killall -HUP named\"", "started: [\"/usr/bin/killall\", \"-HUP\", \"named\"]")]
     [InlineData("notify_master /etc/a.sh\nnotify_master /etc/b.sh", "started: [\"/etc/a.sh\"]")]
     [InlineData(
@@ -246,9 +250,8 @@ public sealed class RouterImportTests : IDisposable
         "started: [\"/bin/bash\", \"-c\", \"/etc/a.sh >/tmp/log\"]")]
     [InlineData(
         "notify_backup /etc/a.sh",
-        "notify_backup /etc/a.sh: runs when a node releases the virtual IP for any reason, but no longer when a node starts")]
-    [InlineData(
-        "notify /etc/a.sh", "notify /etc/a.sh: runs when a node releases the virtual IP for any reason, but no longer when a node starts")]
+        "notify_backup /etc/a.sh: runs whenever the node releases the virtual IP, for any reason. On a standby it runs once for each boot")]
+    [InlineData("notify /etc/a.sh", "faulted: [\"/etc/a.sh\", \"INSTANCE\", \"V\", \"FAULT\", \"100\"], on_standby: true")]
     [InlineData("notify_stop /etc/a.sh", "notify_stop /etc/a.sh: runs whenever the node releases the virtual IP, for any reason")]
     [InlineData(
         "notify_master /etc/ends.sh",
@@ -299,7 +302,6 @@ public sealed class RouterImportTests : IDisposable
 
         var text = await Import(await WriteFile("keepalived.conf", FormatVrrpInstance("V1", 101)), other);
 
-        Assert.Matches("other.conf 5: notify /etc/b.sh: ignored, because .*keepalived.conf takes precedence and does not contain it", text);
         Assert.Matches("other.conf 6: 10.0.0.111: ignored, because .*keepalived.conf takes precedence and does not contain it", text);
         Assert.Matches(
             "other.conf 8: vrrp_instance V2: ignored, because .*keepalived.conf takes precedence and has no virtual router with that id "
@@ -385,7 +387,7 @@ public sealed class RouterImportTests : IDisposable
     [InlineData("vrrp_instance A {\n}\ninclude none.conf", ":3: error: include none.conf: file not found; copy the included file too")]
     [InlineData("virtual_server 10.0.0.100 80 {\n}", "some.conf: error: nothing to import, because every virtual service is left out")]
     [InlineData(
-        "UCARP=/usr/sbin/ucarp\n$UCARP -i eth0 -a $VIP -v 1",
+        "UCARP=$(which ucarp)\n$UCARP -i eth0 -a $VIP -v 1",
         "some.conf: error: nothing to import, because no virtual IP was found (virtual_ipaddress in a vrrp_instance, or --addr for ucarp). "
         + "If a script starts ucarp, pass the command line shown by ps -C ucarp")]
     [InlineData("ucarp -i eth0 -a $VIP -v 1", ":1: error: --addr is $VIP, which needs shell expansion")]

@@ -9,6 +9,8 @@ public sealed class UcarpImportTests : IDisposable
 {
     private const string Command = "ucarp -i eth0 -s 10.0.0.1 -v 1 -p geheim -a 10.0.0.100 -z";
 
+    private const string Settings = "NIC=eth3\nexport VIP=\"10.0.0.100\"  # shared\nMASK=255.255.254.0\nSECRET='geheim'\n";
+
     private const string Interfaces = """
         iface eth0 inet static
           address 10.0.0.1
@@ -27,13 +29,46 @@ public sealed class UcarpImportTests : IDisposable
 
     public void Dispose() => _scratch.Dispose();
 
-    private async Task<MbrRun> Run(string text, string? script = null)
+    private async Task<MbrRun> Run(string text, string? script = null, string? source = null)
     {
         await File.WriteAllTextAsync(_scratch["old"], text);
-        var host = new LocalHostFacts("gate1", [], static _ => false) { ReadText = path => path == "/etc/vip-up.sh" ? script : null };
+        var host = new LocalHostFacts("gate1", [], static _ => false)
+        {
+            ReadText = path => path == "/etc/vip-up.sh" ? script : path == "/etc/ucarp/ucarp.conf" ? Settings : null,
+        };
         return await MbrRun.RunWithSetupAsync(
-            new MbrSetup(new FakeConnector()) { Time = TimeProvider.System, Host = host }, "config", "import", _scratch["old"], "--nodes",
-            "gate1=10.0.0.1,gate2=10.0.0.2");
+            new MbrSetup(new FakeConnector()) { Time = TimeProvider.System, Host = host }, "config", "import", source ?? _scratch["old"],
+            "--nodes", "gate1=10.0.0.1,gate2=10.0.0.2");
+    }
+
+    [Fact]
+    public async Task Directory_with_settings_and_scripts_that_include_them_is_imported()
+    {
+        await File.WriteAllTextAsync(_scratch["ucarp.conf"], Settings);
+
+        var run = await Run(
+            "#!/bin/sh\n. /etc/ucarp/ucarp.conf\nucarp -i $NIC -s 10.0.0.1 -v 1 -p \"$SECRET\" -a ${VIP} -z -u /etc/vip-up.sh\n",
+            "source /etc/ucarp/ucarp.conf\nifconfig $NIC:0 $VIP netmask $MASK\n", _scratch.Folder);
+
+        Assert.True(run.ExitCode == 0, run.Error);
+        Assert.Contains("address: \"10.0.0.100/23\", interface: \"eth3\"", run.Output, StringComparison.Ordinal);
+        Assert.DoesNotMatch("geheim|does more than", run.Output + run.Error);
+    }
+
+    [Theory]
+    [InlineData("VIP=10.0.0.100\n[ -e /x ] && VIP=10.0.0.101")]
+    [InlineData("VIP=10.0.0.100\n. /no/such/file")]
+    [InlineData("if [ -e /x ]; then\n  VIP=10.0.0.100\nfi")]
+    public async Task Variable_without_a_certain_value_is_not_guessed(string lines) =>
+        Assert.Contains("needs shell expansion", (await Run($"{lines}\nucarp -i eth0 -v 1 -a $VIP\n")).Error, StringComparison.Ordinal);
+
+    [Fact]
+    public async Task Up_script_with_unknown_variables_is_not_suggested_as_a_hook()
+    {
+        var run = await Run($"{Command} -u /etc/vip-up.sh\n", "ifconfig $ALIAS $ADDRESS netmask $MASK");
+
+        Assert.Contains("configures an address from variables whose values are unknown", run.Error, StringComparison.Ordinal);
+        Assert.DoesNotContain("type: hook", run.Error, StringComparison.Ordinal);
     }
 
     [Theory]

@@ -15,6 +15,9 @@ internal sealed record ImportedProbe(ImportSourceLine Origin, IReadOnlyList<stri
     /// <summary>The <c>probe_tolerance</c> of the resource.</summary>
     public int Tolerance { get; init; }
 
+    /// <summary>The nodes whose files have the probe, or null for all.</summary>
+    public IReadOnlyList<string>? RunOn { get; init; }
+
     public string Text => string.Join(' ', Command);
 
     /// <summary>Returns the value of <c>probes</c>.</summary>
@@ -24,6 +27,7 @@ internal sealed record ImportedProbe(ImportSourceLine Origin, IReadOnlyList<stri
     private string Format()
     {
         var effect = Weight == 0 ? ", required: true" : Penalty is { } weight ? $", weight: {weight}" : "";
+        if (RunOn is not null) effect += $", run_on: {ImportedConfiguration.FormatList(RunOn)}";
         return $"{{ command: {ImportedConfiguration.FormatList(Command)}, {Schedule}{effect} }}";
     }
 }

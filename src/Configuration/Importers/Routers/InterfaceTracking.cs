@@ -6,20 +6,38 @@ namespace Membership.Import.Routers;
 /// <summary>Keeps, or names, what a virtual router did when one of its own interfaces failed.</summary>
 internal static class InterfaceTracking
 {
+    private const string AllCarriersScript = "for file; do read -r up <$file && [ $up = 1 ] || exit 1; done";
+
     /// <summary>Gives a group a required probe of each interface's carrier, where the address's own check of it is not enough.</summary>
     /// <remarks>
     /// A node that is alone keeps an address without a carrier for a while, and its other addresses for good. That would split a group
-    /// across two networks, and would let a node that must not preempt take the addresses back when its cable returns.
+    /// across two networks, and would let a node that must not preempt take the addresses back when its cable returns. A hook's
+    /// <c>faulted</c> command needs the probes too.
     /// </remarks>
     /// <param name="group">The routers that share a node. The first has the probes of all.</param>
-    public static IReadOnlyList<VirtualRouter> AddCarrierProbes(IReadOnlyList<VirtualRouter> group, bool preemptsAtOnce)
+    public static IReadOnlyList<VirtualRouter> AddCarrierProbes(
+        IReadOnlyList<VirtualRouter> group, bool preemptsAtOnce, List<ImportNote> notes)
     {
         var addresses = ListFirstOfEachInterface(group);
-        if ((preemptsAtOnce && addresses.Count < 2) || group.Any(static router => router.Advertisement is not null)) return group;
-        var probes = addresses.Select(static address =>
-            new ImportedProbe(address.Origin, ["/bin/grep", "-q", "1", $"/sys/class/net/{address.Interface}/carrier"], Weight: 0));
-        var first = group[0] with { Probes = [.. group[0].Probes.Concat(probes).Take(ConfigurationLimits.HealthCommandsMax)] };
-        return [first, .. group.Skip(1)];
+        var notifiesFaults = group.Any(static router => router.Hooks.Any(static hook => hook.Faulted is not null));
+        if (addresses.Count == 0 || (preemptsAtOnce && addresses.Count < 2 && !notifiesFaults)
+            || group.Any(static router => router.Advertisement is not null))
+            return group;
+        var room = ConfigurationLimits.HealthCommandsMax - group[0].Probes.Count;
+        if (room <= 0)
+        {
+            notes.Add(ImportNote.At(
+                group[0].Origin, ImportNoteSeverity.Decision,
+                $"{group[0].Name}: the carrier of its interfaces is not probed, because a resource has at most "
+                + $"{ConfigurationLimits.HealthCommandsMax} probes; combine some of its scripts, and import again"));
+            return group;
+        }
+
+        var files = addresses.ConvertAll(static address => $"/sys/class/net/{address.Interface}/carrier");
+        IEnumerable<ImportedProbe> probes = files.Count <= room
+            ? addresses.Zip(files, static (address, file) => new ImportedProbe(address.Origin, ["/bin/grep", "-q", "1", file], Weight: 0))
+            : [new ImportedProbe(addresses[0].Origin, ["/bin/sh", "-c", AllCarriersScript, "sh", .. files], Weight: 0)];
+        return [group[0] with { Probes = [.. group[0].Probes, .. probes] }, .. group.Skip(1)];
     }
 
     /// <summary>Returns a note for each interface on which the routers advertised, and which may carry no link of the cluster.</summary>

@@ -8,6 +8,8 @@ internal sealed class KeepalivedHookReader(KeepalivedCommandReader commands, Kee
     /// <summary>The one path at which all distributions have the program.</summary>
     private const string IpProgram = "/sbin/ip";
 
+    private const string StandbyRemark = "On a standby it runs once for each boot, and not when the daemon restarts";
+
     /// <summary>Returns the hooks in the order in which they start.</summary>
     /// <param name="kind">INSTANCE or GROUP, the first argument of the generic notify script.</param>
     public List<VirtualIpHook> Read(KeepalivedLine section, string kind, int priority) =>
@@ -40,15 +42,25 @@ internal sealed class KeepalivedHookReader(KeepalivedCommandReader commands, Kee
     {
         var (up, backup, fault, stop) = (FindScript(section, "notify_master"), FindScript(section, "notify_backup"),
             FindScript(section, "notify_fault"), FindScript(section, "notify_stop"));
-        var down = backup ?? fault ?? stop;
-        foreach (var other in new[] { fault, stop }.OfType<KeepalivedLine>().Where(other => other.Value != down?.Value))
-            notes.Add(other.Skip(
+        var down = backup ?? stop;
+        if (stop is not null && stop.Value != down?.Value)
+            notes.Add(stop.Skip(
                 ImportNoteSeverity.Decision,
-                $"{down?.Key} runs whenever the node releases the virtual IP, for any reason, so add what this script does to that one"));
-        var (started, stopped) = (up is null ? null : commands.Read(up), down is null ? null : commands.Read(down));
-        if (down is not null && stopped is not null) ReportStandbyBehavior(down);
-        return (started ?? stopped) is not null && (up ?? down) is { } first ? new VirtualIpHook(first.Origin, started, stopped) : null;
+                "notify_backup also runs when the node releases the virtual IP at a stop, so add what this script does to that one"));
+        var (started, stopped, faulted) = (ReadCommand(up), ReadCommand(down), ReadCommand(fault));
+        if (down is not null && stopped is not null)
+            notes.Add(down.CreateNote(
+                ImportNoteSeverity.Difference,
+                "runs whenever the node releases the virtual IP, " + (faulted is null ? "for any reason" : "unless notify_fault runs")
+                + (backup is null ? "" : $". {StandbyRemark}")));
+        if (fault is not null && faulted is not null)
+            notes.Add(fault.CreateNote(ImportNoteSeverity.Information, "runs when a required probe begins to fail on the node"));
+        return (started ?? stopped ?? faulted) is not null && (up ?? down ?? fault) is { } first
+            ? new VirtualIpHook(first.Origin, started, stopped) { Faulted = faulted, OnStandby = backup is not null && stopped is not null }
+            : null;
     }
+
+    private List<string>? ReadCommand(KeepalivedLine? line) => line is null ? null : commands.Read(line);
 
     // The script receives the same arguments as under keepalived.
     private VirtualIpHook? ReadGenericScript(KeepalivedLine section, string kind, int priority)
@@ -57,11 +69,16 @@ internal sealed class KeepalivedHookReader(KeepalivedCommandReader commands, Kee
         if (FindScript(section, "notify") is not { } line
             || commands.Read(line, kind, name, "MASTER", priority.ToString(CultureInfo.InvariantCulture)) is not { } started)
             return null;
-        ReportStandbyBehavior(line);
         notes.Add(line.CreateNote(
             ImportNoteSeverity.Difference,
-            "it is called with BACKUP also where keepalived passed FAULT or STOP, and with the first file's priority on all nodes"));
-        return new VirtualIpHook(line.Origin, started, [.. started[..^2], "BACKUP", started[^1]]);
+            "it is called with FAULT when a required probe fails, with BACKUP where else keepalived passed FAULT or STOP, "
+            + $"and with the first file's priority on all nodes that share it. {StandbyRemark}"));
+        return new VirtualIpHook(line.Origin, started, [.. started[..^2], "BACKUP", started[^1]])
+        {
+            Faulted = [.. started[..^2], "FAULT", started[^1]],
+            OnStandby = true,
+            IsGeneric = true,
+        };
     }
 
     // If a notify script is defined twice, keepalived uses the first one. For other settings it uses the last.
@@ -73,13 +90,4 @@ internal sealed class KeepalivedHookReader(KeepalivedCommandReader commands, Kee
                 ImportNoteSeverity.Information, $"keepalived also ignores it, because an earlier line already defines {key}"));
         return scripts.FirstOrDefault()?.MarkUsed();
     }
-
-    // keepalived starts in the backup state on every node and runs these scripts at that point. Hooks do not.
-    private void ReportStandbyBehavior(KeepalivedLine line) => notes.Add(line.Key is "notify" or "notify_backup"
-        ? line.CreateNote(
-            ImportNoteSeverity.Decision,
-            "runs when a node releases the virtual IP for any reason, but no longer when a node starts as the standby; "
-            + "if the script demotes a database to a replica or stops a service, run it at boot too: "
-            + "docs/migration/from-keepalived.md#notify-scripts")
-        : line.CreateNote(ImportNoteSeverity.Difference, "runs whenever the node releases the virtual IP, for any reason"));
 }

@@ -9,7 +9,7 @@ internal sealed class KeepalivedImport
 {
     private const string DefaultConfigPath = "/etc/keepalived/keepalived.conf";
     private const double PrioritySkewDivisor = 256;
-    private const int AddressOwnerPriority = 255;
+    private const int AddressOwnerPriority = VirtualRouter.OwnerPriority;
     private const int DefaultPriority = 100;
 
     private readonly IReadOnlyList<KeepalivedLine> _lines;
@@ -95,7 +95,7 @@ internal sealed class KeepalivedImport
         }
         members[0] = members[0] with
         {
-            Probes = [.. _tracks.ReadProbes(group, all.SelectMany(static router => router.Addresses)), .. probes],
+            Probes = [.. _tracks.ReadProbes(group, [.. all.SelectMany(static router => router.Addresses)]), .. probes],
         };
         members[^1] = members[^1] with { Hooks = [.. members[^1].Hooks, .. _hooks.Read(group, "GROUP", 0)] };
         routers.InsertRange(insertIndex, members);

@@ -10,17 +10,27 @@ internal sealed class KeepalivedTrackReader(
     private const int WeightMax = 254;
 
     /// <summary>Returns the probes for the tracked scripts, interfaces and processes.</summary>
-    public List<ImportedProbe> ReadProbes(KeepalivedLine section, IEnumerable<ImportedVirtualIp> addresses)
+    public List<ImportedProbe> ReadProbes(KeepalivedLine section, IReadOnlyList<ImportedVirtualIp> addresses)
     {
-        var ownInterfaces = addresses.Select(static address => address.Interface)
-            .Append(KeepalivedGlobals.ReadInterfaceName(lines, section)).ToHashSet();
+        var primary = KeepalivedGlobals.ReadInterfaceName(lines, section);
+        var lacksAddress = section.Key == "vrrp_instance" && addresses.Count == 0;
+        HashSet<string?> ownInterfaces = lacksAddress ? [] : [.. addresses.Select(static address => address.Interface), primary];
         return
         [
             .. section.OpenSections("track_script").Select(ReadScript).OfType<ImportedProbe>(),
             .. section.OpenSections("track_interface").Select(entry => ReadInterface(entry, ownInterfaces)).OfType<ImportedProbe>(),
             .. section.OpenSections("track_process").Select(ReadProcess).OfType<ImportedProbe>(),
+            .. lacksAddress ? TrackPrimary(section, primary) : [],
         ];
     }
+
+    // Without an address, nothing else would notice that the instance's own interface has lost its carrier.
+    private List<ImportedProbe> TrackPrimary(KeepalivedLine instance, string? name) =>
+        instance.FindLastChild("dont_track_primary")?.MarkUsed(1) is null && name is not null && ImportRules.IsValidInterfaceName(name)
+            ? [new ImportedProbe((instance.FindLastChild("interface") ?? instance).Origin, CheckCarrier(name), Weight: 0)]
+            : [];
+
+    private List<string> CheckCarrier(string name) => [commands.ResolveProgramPath("grep"), "-q", "1", $"/sys/class/net/{name}/carrier"];
 
     private ImportedProbe? ReadScript(KeepalivedLine entry)
     {
@@ -41,7 +51,7 @@ internal sealed class KeepalivedTrackReader(
         var name = macDevices.FindParent(entry.Key) ?? entry.Key;
         if (ownInterfaces.Contains(name)) entry.MarkUsed(1);
         else if (!ImportRules.IsValidInterfaceName(name)) notes.Add(entry.Skip(ImportNoteSeverity.Decision, "it is not an interface name"));
-        else return CreateProbe(entry, null, [commands.ResolveProgramPath("grep"), "-q", "1", $"/sys/class/net/{name}/carrier"]);
+        else return CreateProbe(entry, null, CheckCarrier(name));
         return null;
     }
 

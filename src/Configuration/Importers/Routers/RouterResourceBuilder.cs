@@ -68,6 +68,9 @@ internal sealed class RouterResourceBuilder(bool isTwoNode)
     {
         var resource = Create(router, hook.IsRule ? "-rule" : "-notify", "hook", hook.Origin)
             .WithSettings([.. ListCommand("started", hook.Started), .. ListCommand("stopped", hook.Stopped)]);
+        resource = resource.WithSettings([.. ListCommand("faulted", hook.Faulted)]);
+        if (hook.OnStandby) resource = resource.WithSettings(("on_standby", "true"));
+        if (hook.RunOn is { } nodes) resource = resource.WithSettings(("run_on", ImportedConfiguration.FormatList(nodes)));
         return hook.IsRule ? resource : resource.WithSettings(("wait", "false"));
     }
 

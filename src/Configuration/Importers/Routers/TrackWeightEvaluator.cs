@@ -5,17 +5,21 @@ namespace Membership.Import.Routers;
 /// <summary>Keeps the effect of keepalived's weights: a weight that could never move an address does not become a probe.</summary>
 internal static class TrackWeightEvaluator
 {
-    private const int AddressOwnerPriority = 255;
+    private const int AddressOwnerPriority = VirtualRouter.OwnerPriority;
 
     /// <summary>Returns the probes of a router, and reports the effect of each weight.</summary>
     /// <param name="definitions">The router in the file of each node that is known. The first takes precedence.</param>
-    public static List<ImportedProbe> SelectProbes(IReadOnlyList<VirtualRouter> definitions, int nodeCount, List<ImportNote> notes)
+    /// <param name="all">The probes of all nodes.</param>
+    public static List<ImportedProbe> SelectProbes(
+        IReadOnlyList<VirtualRouter> definitions, IReadOnlyList<ImportedProbe> all, int nodeCount, List<ImportNote> notes)
     {
-        var all = definitions[0].Probes;
-        var priorities = definitions.Select(static router => router.Priority ?? 0).OrderDescending().ToList();
-        int? gap = definitions.Count >= Math.Max(2, nodeCount) ? priorities[0] - priorities[1] : null;
-        var total = all.Sum(static probe => Math.Abs(probe.Weight));
-        var obstacle = priorities[0] == AddressOwnerPriority ? $"keepalived ignores weights at priority {AddressOwnerPriority}"
+        var ranked = definitions.OrderByDescending(static router => router.HealthyPriority).ToList();
+        int? gap = definitions.Count >= Math.Max(2, nodeCount) ? ranked[0].HealthyPriority - ranked[1].HealthyPriority : null;
+
+        // Only the failures of the best node can move the address.
+        var total = ranked.Where(router => router.HealthyPriority == ranked[0].HealthyPriority)
+            .Max(static router => router.Probes.Sum(static probe => Math.Abs(probe.Weight)));
+        var obstacle = ranked[0].Priority == AddressOwnerPriority ? $"keepalived ignores weights at priority {AddressOwnerPriority}"
             : gap is not null && !definitions.Any(static router => router.Preempts) ? "with nopreempt on all nodes, a weight moves nothing"
             : total <= gap ? $"the weights ({total}) do not exceed the difference in priority ({gap}), so they moved nothing"
             : null;
@@ -23,8 +27,7 @@ internal static class TrackWeightEvaluator
             notes.Add(probe.Weight == 0 ? DescribeRequired(probe)
                 : obstacle is null ? DescribeEffect(probe, gap, nodeCount) : DescribeOmission(probe, obstacle));
 
-        var kept = all.Where(probe => probe.Weight == 0 || obstacle is null)
-            .DistinctBy(static probe => (probe.Text, probe.Weight == 0)).ToList();
+        var kept = all.Where(probe => probe.Weight == 0 || obstacle is null).ToList();
         foreach (var probe in kept.Skip(ConfigurationLimits.HealthCommandsMax))
             notes.Add(CreateNote(
                 probe, ImportNoteSeverity.Decision,

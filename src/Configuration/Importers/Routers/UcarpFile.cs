@@ -33,19 +33,27 @@ internal static partial class UcarpFile
     public static bool Recognizes(string text) => UcarpContentPattern().IsMatch(text) && !text.Contains("totem", StringComparison.Ordinal);
 
     /// <summary>Returns the settings of every ucarp instance defined in a file.</summary>
-    public static IReadOnlyList<UcarpSettings> Read(string file, string text)
+    /// <param name="readText">Reads a file that a script includes. Without it, such a script's variables are not expanded.</param>
+    public static IReadOnlyList<UcarpSettings> Read(string file, string text, Func<string, string?>? readText = null) =>
+        ReadCommandLines(file, text, readText ?? (static _ => null)) is [_, ..] found
+            ? found
+            : [.. ParseInterfaceStanzas(file, text.Split('\n')), .. ParseSettingsFile(file, text.Split('\n'))];
+
+    /// <summary>Returns the instances that a script starts.</summary>
+    public static List<UcarpSettings> ReadCommandLines(string file, string text, Func<string, string?> readText)
     {
         var found = new List<UcarpSettings>();
+        var constants = new ShellConstants(text, readText);
         var lines = text.Split('\n');
         for (var index = 0; index < lines.Length; index++)
         {
             var (number, line) = (index + 1, lines[index].Trim());
             while (line.EndsWith('\\') && index + 1 < lines.Length)
                 line = line[..^1] + " " + lines[++index].Trim();
-            if (!line.StartsWith('#') && FindUcarpArguments(line) is { } words)
+            if (!line.StartsWith('#') && FindUcarpArguments(constants.Expand(line)) is { } words)
                 found.Add(ParseCommandLine(file, number, words));
         }
-        return found.Count > 0 ? found : [.. ParseInterfaceStanzas(file, lines), .. ParseSettingsFile(file, lines)];
+        return found;
     }
 
     /// <summary>Parses the arguments of a ucarp command line, excluding the program name.</summary>

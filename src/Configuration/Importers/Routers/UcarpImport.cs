@@ -160,7 +160,13 @@ internal static class UcarpImport
         }
         IReadOnlyDictionary<string, string>? stanzas = settings.InterfaceAddresses.Count > 0 ? settings.InterfaceAddresses : null;
         var script = UcarpUpScriptAnalysis.Read(text, [interfaceName ?? "", address, settings["xparam"] ?? ""], settings.Origin, name =>
-            (stanzas ??= UcarpFile.ParseInterfaceAddresses((machine.ReadText(InterfacesFile) ?? "").Split('\n'))).GetValueOrDefault(name));
+            (stanzas ??= UcarpFile.ParseInterfaceAddresses((machine.ReadText(InterfacesFile) ?? "").Split('\n'))).GetValueOrDefault(name),
+            machine.ReadText);
+        if (script.HasUnknownAddress)
+            report(
+                ImportNoteSeverity.Decision,
+                $"{path}: the script configures an address from variables whose values are unknown; "
+                + "check the imported address, its prefix length and its interface");
         if (script.HasOtherCommands)
             report(
                 ImportNoteSeverity.Decision,

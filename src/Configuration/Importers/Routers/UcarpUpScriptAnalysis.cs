@@ -9,11 +9,14 @@ namespace Membership.Import.Routers;
 /// <param name="HasOtherCommands">Whether the script also runs commands that the cluster does not replace.</param>
 internal sealed partial record UcarpUpScriptAnalysis(IReadOnlyList<ImportedVirtualIp> Addresses, bool HasOtherCommands)
 {
+    /// <summary>A command configures an address from a variable whose value is unknown.</summary>
+    public bool HasUnknownAddress { get; init; }
+
     // The ARP tools are not needed, because the cluster announces virtual IPs itself.
     private static readonly string[] IgnoredCommands = ["set", "exit", "echo", "logger", "true", ":", "arping", "send_arp"];
 
     /// <summary>Shell words that may precede a command, and shell keywords and test commands that have no side effects.</summary>
-    private static readonly string[] CommandPrefixes = ["exec", "sudo", "then", "else", "do"], ConditionWords =
+    private static readonly string[] CommandPrefixes = ["exec", "sudo", "then", "else", "do", "export"], ConditionWords =
         ["if", "elif", "fi", "done", "[", "[[", "test"];
 
     /// <summary>
@@ -23,10 +26,13 @@ internal sealed partial record UcarpUpScriptAnalysis(IReadOnlyList<ImportedVirtu
     /// <param name="parameters">The values of $1, $2 and $3.</param>
     /// <param name="origin">The source line that refers to the script.</param>
     /// <param name="findInterfaceAddress">Returns the address of an interface in /etc/network/interfaces, or null if it has none.</param>
+    /// <param name="readText">Reads a file that the script includes, or returns null.</param>
     public static UcarpUpScriptAnalysis Read(
-        string text, IReadOnlyList<string> parameters, ImportSourceLine origin, Func<string, string?> findInterfaceAddress)
+        string text, IReadOnlyList<string> parameters, ImportSourceLine origin, Func<string, string?> findInterfaceAddress,
+        Func<string, string?> readText)
     {
-        var (found, hasOtherCommands) = (new List<ImportedVirtualIp>(), false);
+        var (found, hasOtherCommands, hasUnknownAddress) = (new List<ImportedVirtualIp>(), false, false);
+        text = IncludePattern().Replace(text, match => readText(match.Groups["path"].Value) ?? match.Value);
         var variables = parameters.Select(static (value, index) => (Name: $"{index + 1}", Value: value))
             .ToDictionary(static each => each.Name, static each => each.Value, StringComparer.Ordinal);
         foreach (var command in text.Split('\n').SelectMany(static line => line.Replace("&&", ";", StringComparison.Ordinal).Split(';')))
@@ -49,10 +55,18 @@ internal sealed partial record UcarpUpScriptAnalysis(IReadOnlyList<ImportedVirtu
                 && ImportRules.FormatVirtualIp(configured.Address.Split('/')[0], GetPrefixLength(configured.Address), out _) is { } address
                 && (configured.Interface is null || ImportRules.IsValidInterfaceName(configured.Interface)))
                 found.Add(new ImportedVirtualIp(address, configured.Interface, origin));
+            else if (words.Exists(VariablePattern().IsMatch) && IsAddressCommand(words))
+                hasUnknownAddress = true;
             else
                 hasOtherCommands = true;
         }
-        return new UcarpUpScriptAnalysis(found, hasOtherCommands);
+        return new UcarpUpScriptAnalysis(found, hasOtherCommands) { HasUnknownAddress = hasUnknownAddress };
+    }
+
+    private static bool IsAddressCommand(List<string> words)
+    {
+        var (program, first) = (Path.GetFileName(words[0]), words.Skip(1).FirstOrDefault(static word => !word.StartsWith('-')));
+        return program == "ifconfig" || (program == "ip" && first is [_, ..] && "address".StartsWith(first, StringComparison.Ordinal));
     }
 
     /// <summary>
@@ -88,6 +102,9 @@ internal sealed partial record UcarpUpScriptAnalysis(IReadOnlyList<ImportedVirtu
 
     [GeneratedRegex(@"\$\{?(\d|[A-Za-z_]\w*)\}?")]
     private static partial Regex VariablePattern();
+
+    [GeneratedRegex(@"^[ \t]*(\.|source)[ \t]+[""']?(?<path>/[^\s""'$;\0]+)[""']?[ \t\r]*$", RegexOptions.Multiline)]
+    private static partial Regex IncludePattern();
 
     [GeneratedRegex(@"^([A-Za-z_]\w*)=(.*)$")]
     private static partial Regex AssignmentPattern();

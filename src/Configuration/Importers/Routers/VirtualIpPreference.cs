@@ -44,11 +44,8 @@ internal sealed class VirtualIpPreferenceResolver
     /// </summary>
     public VirtualIpPreference Resolve(VirtualRouter router, List<ImportNote> notes)
     {
-        var ranked = _hosts.Select((machine, index) => (Router: machine.FindMatchingRouter(router), Owner: _nodeNameByFile[index]!))
-            .Where(static each => each.Router is not null)
-            .Select(each => (Node: FindNodeByAddress(each.Router!.SourceAddress) ?? each.Owner, Router: each.Router!))
-            .DistinctBy(static each => each.Node)
-            .OrderByDescending(static each => each.Router.Priority ?? 0)
+        var ranked = ListFiles(router).Select(static each => (each.Node, each.Router))
+            .OrderByDescending(static each => each.Router.HealthyPriority)
             .ThenByDescending(static each => each.Router.StartsAsMaster ?? false)
             .ToList();
         if (ranked.Count == 0)   // The address of a balancer that belongs to no router.
@@ -56,10 +53,17 @@ internal sealed class VirtualIpPreferenceResolver
         if (ranked is [var (node, only)])
             return ResolveFromSingleFile(node, only, notes);
         // Only a node with a strictly higher priority preempts. Otherwise, prefer the node that starts as master.
-        var failsBack = ranked[0].Router.Preempts && ranked[0].Router.Priority > ranked[1].Router.Priority;
+        var failsBack = ranked[0].Router.Preempts && ranked[0].Router.HealthyPriority > ranked[1].Router.HealthyPriority;
         var order = failsBack ? ranked : [.. ranked.OrderByDescending(static each => each.Router.StartsAsMaster ?? false)];
         return new VirtualIpPreference([.. order.Select(static each => each.Node)], failsBack ? FormatFailback(ranked[0].Router) : "never");
     }
+
+    /// <summary>Returns the nodes whose files have the router, in the order of the files.</summary>
+    public IEnumerable<(string Node, NodeVirtualRouters Host, VirtualRouter Router)> ListFiles(VirtualRouter router) =>
+        _hosts.Select((machine, index) => (Host: machine, Router: machine.FindMatchingRouter(router), Owner: _nodeNameByFile[index]!))
+            .Where(static each => each.Router is not null)
+            .Select(each => (Node: FindNodeByAddress(each.Router!.SourceAddress) ?? each.Owner, each.Host, Router: each.Router!))
+            .DistinctBy(static each => each.Node);
 
     private static VirtualIpPreference ResolveFromSingleFile(string node, VirtualRouter router, List<ImportNote> notes)
     {

@@ -10,11 +10,18 @@ namespace Membership.Import.Routers;
 /// <param name="Origin">The first source line of the router's definition.</param>
 internal sealed record VirtualRouter(string Name, string Id, ImportSourceLine Origin)
 {
+    /// <summary>The priority of VRRP's address owner, which no weight changes.</summary>
+    public const int OwnerPriority = 255;
+
     /// <summary>The router's virtual IPs, each with its interface.</summary>
     public IReadOnlyList<ImportedVirtualIp> Addresses { get; init; } = [];
 
     /// <summary>The node's priority for this router, or null if unspecified. The node with the highest priority becomes master.</summary>
     public int? Priority { get; init; }
+
+    /// <summary>The priority while all probes pass. Positive weights add to it, and the nodes' files may differ in those.</summary>
+    public int HealthyPriority => Priority == OwnerPriority ? short.MaxValue
+        : (Priority ?? 0) + Probes.Sum(static probe => Math.Max(probe.Weight, 0));
 
     /// <summary>
     /// The priority as text for notes, if the protocol always elects the node with the higher priority. Null if the priority is less
@@ -100,6 +107,23 @@ internal sealed record VirtualIpHook(ImportSourceLine Origin, IReadOnlyList<stri
 {
     /// <summary>The commands add and delete a routing rule. The cluster waits for them, unlike for a notify script.</summary>
     public bool IsRule { get; init; }
+
+    /// <summary>The commands are one generic script, whose last argument is the node's priority.</summary>
+    public bool IsGeneric { get; init; }
+
+    /// <summary>The command for keepalived's FAULT state, or null.</summary>
+    public IReadOnlyList<string>? Faulted { get; init; }
+
+    /// <summary><see cref="Stopped"/> also runs when a node starts as the standby.</summary>
+    public bool OnStandby { get; init; }
+
+    /// <summary>The nodes whose files have the hook, or null for all.</summary>
+    public IReadOnlyList<string>? RunOn { get; init; }
+
+    /// <summary>The same for hooks that nodes can share. The priority is left out, or no generic script would ever be shared.</summary>
+    public string Identity => $"{IsRule} {OnStandby} " + string.Join(
+        ' ',
+        new[] { Started, Stopped, Faulted }.Select(words => ImportedConfiguration.FormatList(words?.SkipLast(IsGeneric ? 1 : 0) ?? [])));
 }
 
 /// <summary>The virtual routers defined in one node's files.</summary>

@@ -11,7 +11,7 @@ namespace Membership.Import.Routers;
 /// </summary>
 /// <param name="Name">A display name for the imported files.</param>
 /// <param name="NewKeyReason">A clause that explains why the old password is not reused.</param>
-/// <param name="Hosts">The virtual routers in each node's files. If the files differ, the first node's take precedence.</param>
+/// <param name="Hosts">The virtual routers in each node's files. Apart from commands, the first node's take precedence.</param>
 internal sealed record VirtualRouterConfiguration(string Name, string NewKeyReason, IReadOnlyList<NodeVirtualRouters> Hosts)
 {
     /// <summary>The reason for a new key after keepalived and ucarp.</summary>
@@ -64,11 +64,16 @@ internal sealed record VirtualRouterConfiguration(string Name, string NewKeyReas
             Math.Min(timing.StartWaitMs + (long)Hosts.Max(static host => host.StartupDelay).TotalMilliseconds, StartWaitMaxMs);
         var builder = new RouterResourceBuilder(isTwoNode);
         var preferences = new VirtualIpPreferenceResolver(Hosts, nodes, options.Machine);
+        var merger = new NodeCommandMerger(Hosts[0], preferences, nodes, notes);
         foreach (var group in SplitIntoGroups(routers))
         {
-            List<VirtualRouter> reconciled = [.. group.Select(router => Reconcile(router, nodes.Count, notes))];
+            List<VirtualRouter> reconciled = [.. group.Select(router => Reconcile(router, merger, notes))];
+            reconciled[0] = reconciled[0] with
+            {
+                Probes = TrackWeightEvaluator.SelectProbes(ListDefinitions(group[0]), merger.MergeProbes(group), nodes.Count, notes),
+            };
             var preference = preferences.Resolve(group[0], notes);
-            builder.AddGroup(InterfaceTracking.AddCarrierProbes(reconciled, preemptsAtOnce: preference.Failback == "always"), preference);
+            builder.AddGroup(InterfaceTracking.AddCarrierProbes(reconciled, preference.Failback == "always", notes), preference);
         }
 
         notes.AddRange(InterfaceTracking.DescribeUnwatched(routers, nodes));
@@ -76,7 +81,8 @@ internal sealed record VirtualRouterConfiguration(string Name, string NewKeyReas
         RemoveDuplicateNotes(notes);
         ReportAddressConflicts(routers, nodes, notes);
         ReportRouterConflicts(routers, notes);
-        ReportHostDifferences(notes);
+        ReportLoopbackAddresses(routers, options.Machine, notes);
+        notes.AddRange(Hosts.Skip(1).SelectMany(host => FileDifferences.Describe(Hosts[0], host)).Distinct());
         notes.Add(ImportNote.At(
             routers[0].Origin, ImportNoteSeverity.Decision,
             $"the nodes now communicate over UDP and TCP port {nodes[0].Links[0].Port}; "
@@ -131,12 +137,12 @@ internal sealed record VirtualRouterConfiguration(string Name, string NewKeyReas
         [router, .. Hosts.Skip(1).Select(host => host.FindMatchingRouter(router)).OfType<VirtualRouter>()];
 
     /// <summary>Completes a router with what follows from the files of all nodes.</summary>
-    private VirtualRouter Reconcile(VirtualRouter router, int nodeCount, List<ImportNote> notes)
+    private VirtualRouter Reconcile(VirtualRouter router, NodeCommandMerger merger, List<ImportNote> notes)
     {
-        var definitions = ListDefinitions(router);
+        var hooks = merger.MergeHooks(router);
         if (router.Advertisement is not null || router.Addresses.Count == 0)
             notes.AddRange(
-                from hook in router.Hooks
+                from hook in hooks
                 where hook is { IsRule: false, Stopped: not null }
                 select ImportNote.At(
                     hook.Origin, ImportNoteSeverity.Difference,
@@ -144,8 +150,8 @@ internal sealed record VirtualRouterConfiguration(string Name, string NewKeyReas
         return router with
         {
             Addresses = [.. router.Addresses.Select(address => ReconcileInterface(address, router, notes))],
-            Probes = TrackWeightEvaluator.SelectProbes(definitions, nodeCount, notes),
-            Election = router.Advertisement?.Outrank(definitions, notes) ?? [],
+            Hooks = hooks,
+            Election = router.Advertisement?.Outrank(ListDefinitions(router), notes) ?? [],
         };
     }
 
@@ -234,6 +240,17 @@ internal sealed record VirtualRouterConfiguration(string Name, string NewKeyReas
         }
     }
 
+    // A director that is also a real server has the address there.
+    private static void ReportLoopbackAddresses(List<VirtualRouter> routers, LocalHostFacts machine, List<ImportNote> notes) =>
+        notes.AddRange(
+            from address in routers.SelectMany(static router => router.Addresses)
+            where machine.LoopbackAddresses.Any(own => own.ToString() == address.WithoutPrefixLength)
+            select ImportNote.At(
+                address.Origin, ImportNoteSeverity.Decision,
+                $"{address.WithoutPrefixLength}: this host has the address on lo, which keeps it from starting; remove it there on every "
+                + "node when you switch over. A node can be a real server without it: "
+                + "docs/recipes/load-balancing.md#servers-on-the-nodes"));
+
     private static void ReportRouterConflicts(List<VirtualRouter> routers, List<ImportNote> notes)
     {
         static bool Conflict(VirtualRouter one, VirtualRouter other) =>
@@ -256,43 +273,6 @@ internal sealed record VirtualRouterConfiguration(string Name, string NewKeyReas
         if (Hosts.Count == 1) return;
         var fileByText = new Dictionary<string, string>(StringComparer.Ordinal);
         notes.RemoveAll(note => !note.IsError && !fileByText.TryAdd(note.Text, note.File) && fileByText[note.Text] != note.File);
-    }
-
-    // The first file takes precedence. Report anything that only another node's file contains, so that it is not dropped silently.
-    private void ReportHostDifferences(List<ImportNote> notes)
-    {
-        static IEnumerable<(string Text, ImportSourceLine Origin)> ComparableItems(VirtualRouter router) =>
-        [
-            .. router.Addresses.Select(static address => (address.WithoutPrefixLength, address.Origin)),
-            .. router.Routes.Select(static route => (route.Origin.Text, route.Origin)),
-            .. router.Hooks.Select(static hook => (hook.Origin.Text, hook.Origin)),
-            .. router.Hooks.Where(static hook => hook.Stopped is not null)
-                .Select(static hook => (string.Join(' ', hook.Stopped?.TakeWhile(static word => word != "BACKUP") ?? []), hook.Origin)),
-            .. router.Probes.Select(static probe => (probe.Weight == 0 ? probe.Text : $"{probe.Text} (with a weight)", probe.Origin)),
-            .. router.Addresses.Where(static address => address.Mac is not null).Select(static each => ($"mac {each.Mac}", each.Origin)),
-            .. new[] { router.ColocatedWith }.OfType<string>().Select(other => ($"the sync group with {other}", router.Origin)),
-        ];
-        static string Summarize(VirtualService service) => service.Summarize();
-        foreach (var host in Hosts.Skip(1))
-            notes.AddRange(host.Services.ExceptBy(Hosts[0].Services.Select(Summarize), Summarize)
-                .SelectMany(static service => service.Lines.Prepend(service.Origin)).Distinct()
-                .Select(line => ImportNote.At(
-                    line, ImportNoteSeverity.Decision,
-                    $"{line.Text}: ignored, because {Hosts[0].File} takes precedence and lacks the service or defines it differently")));
-        foreach (var router in Hosts.Skip(1).SelectMany(static machine => machine.Routers))
-            if (Hosts[0].FindMatchingRouter(router) is { } counterpart)
-                notes.AddRange(
-                    ComparableItems(router)
-                        .ExceptBy(ComparableItems(counterpart).Select(static item => item.Text), static item => item.Text)
-                        .Select(item =>
-                            ImportNote.At(
-                                item.Origin, ImportNoteSeverity.Decision,
-                                $"{item.Text}: ignored, because {Hosts[0].File} takes precedence and does not contain it")));
-            else
-                notes.Add(ImportNote.At(
-                    router.Origin, ImportNoteSeverity.Decision,
-                    $"{router.Origin.Text}: ignored, because {Hosts[0].File} takes precedence and has no virtual router with that id "
-                    + $"and address"));
     }
 
     private static ImportNote CreateInformationNote(ImportSourceLine at, string text) =>

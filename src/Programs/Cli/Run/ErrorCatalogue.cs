@@ -357,8 +357,8 @@ internal static partial class ErrorCatalogue
 
     public static readonly ErrorEntry CannotReadFile = new("MB1603", ExitCode.InputOutput,
         "cannot read {file}: {detail}",
-        "the read failed with the system error above",
-        "check the path and its permissions");
+        "the file cannot be read or used, for the reason above",
+        "check the path, its permissions and its content");
 
     public static readonly ErrorEntry BadKeyFile = new("MB1604", ExitCode.BadData,
         "{file}:{line}: {problem}",

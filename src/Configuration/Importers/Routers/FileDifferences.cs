@@ -1,0 +1,42 @@
+using Membership.Import.Balancers;
+
+namespace Membership.Import.Routers;
+
+/// <summary>
+/// Compares a node's file with the first, which takes precedence, in both directions. <see cref="NodeCommandMerger"/> has the commands.
+/// </summary>
+internal static class FileDifferences
+{
+    public static IEnumerable<ImportNote> Describe(NodeVirtualRouters first, NodeVirtualRouters other)
+    {
+        var (ignored, everywhere) = ($"ignored, because {first.File} takes precedence", $"now applies to all nodes, although {other.File}");
+        return
+        [
+            .. ListOwnServices(other, first).SelectMany(static service => service.Lines.Prepend(service.Origin)).Distinct()
+                .Select(line => CreateNote(line, $"{line.Text}: {ignored} and lacks the service or defines it differently")),
+            .. ListOwnServices(first, other).Select(service =>
+                CreateNote(service.Origin, $"{service.Origin.Text}: {everywhere} lacks the service or defines it differently")),
+            .. DescribeRouters(other, first, $"{ignored} and"),
+            .. DescribeRouters(first, other, everywhere),
+        ];
+    }
+
+    private static IEnumerable<VirtualService> ListOwnServices(NodeVirtualRouters host, NodeVirtualRouters other) =>
+        host.Services.ExceptBy(other.Services.Select(static service => service.Summarize()), static service => service.Summarize());
+
+    private static IEnumerable<ImportNote> DescribeRouters(NodeVirtualRouters host, NodeVirtualRouters other, string consequence) =>
+        host.Routers.SelectMany(router => other.FindMatchingRouter(router) is { } counterpart
+            ? ListItems(router).ExceptBy(ListItems(counterpart).Select(static item => item.Text), static item => item.Text)
+                .Select(item => CreateNote(item.Origin, $"{item.Text}: {consequence} does not contain it"))
+            : [CreateNote(router.Origin, $"{router.Origin.Text}: {consequence} has no virtual router with that id and address")]);
+
+    private static IEnumerable<(string Text, ImportSourceLine Origin)> ListItems(VirtualRouter router) =>
+    [
+        .. router.Addresses.Select(static address => (address.WithoutPrefixLength, address.Origin)),
+        .. router.Routes.Select(static route => (route.Origin.Text, route.Origin)),
+        .. router.Addresses.Where(static address => address.Mac is not null).Select(static each => ($"mac {each.Mac}", each.Origin)),
+        .. new[] { router.ColocatedWith }.OfType<string>().Select(other => ($"the sync group with {other}", router.Origin)),
+    ];
+
+    private static ImportNote CreateNote(ImportSourceLine at, string text) => ImportNote.At(at, ImportNoteSeverity.Decision, text);
+}
