@@ -113,7 +113,8 @@ public sealed class MaintenanceTests(ITestOutputHelper output)
 
         AddArchive(cluster, "n3", "touch /run/archive.hangs");
 
-        await cluster.WaitForProblemAsync("n1", "archive", "n3", "--without");
+        await cluster.WaitForProblemAsync("n1", "archive is blocked", "n3");
+        Assert.Contains("start archive --without n3", StatusScreen.Capture(cluster.Hosts, "n1").Text, StringComparison.Ordinal);
         await cluster.WaitForFieldsAsync("n1", "archive", "state:blocked", "code:not-probed", "awaited_probes:[n3]");
         Assert.Equal(0, cluster.CountStarts("archive"));
         cluster.Hosts.Run("n1", "mbr resource start archive --without n3");

@@ -18,7 +18,8 @@ public class WatchdogTests
     public void Test_script_that_clears_the_environment_disables_real_watchdogs_again()
     {
         var scriptsClearingEnvironment = Repository.Files("tests", ".sh")
-            .Where(static path => Repository.Read(path).Contains("env -i", StringComparison.Ordinal))
+            .Where(static path => Repository.Read(path) is var text
+                && (text.Contains("env -i", StringComparison.Ordinal) || text.Contains("--ignore-environment", StringComparison.Ordinal)))
             .ToList();
 
         Assert.NotEmpty(scriptsClearingEnvironment);

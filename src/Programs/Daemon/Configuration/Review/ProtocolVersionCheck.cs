@@ -16,6 +16,7 @@ internal static class ProtocolVersionCheck
             file.Alerts.FirstOrDefault(static each => each.IsNewerThanVersion6) is { } receiver ? $"alerts.{receiver.Name}" : null),
         (ProtocolFeatures.OptionalConflictCheck, static file =>
             FindKey(file, "conflict_check", static spec => spec.FindSettings<IpSettings>() is { SkipsConflictCheck: true })),
+        (ProtocolFeatures.NodeCommands, NodeCommandKeys.FindFirst),
         (ProtocolFeatures.NewSettings, static file => FindKey(file, "grace", static spec => spec.Grace is not null)),
         (ProtocolFeatures.NewSettings, static file => FindKey(file, "same_node_as", static spec => spec.IsIndependent)),
         (ProtocolFeatures.NewSettings, static file => FindKey(file, "probes", static spec => spec.RequiredProbes.Any())),
