@@ -11,7 +11,7 @@ public static class BridgeTieProtocol
     /// <summary>Asks the daemon to stop in order, as SIGTERM does.</summary>
     public const string Stop = "stop";
 
-    private const string GreetingPrefix = "tie ";
+    private const string GreetingPrefix = "tie ", UnappliedWord = "unapplied";
 
     public static TimeSpan HeartbeatInterval => TimeSpan.FromSeconds(1);
 
@@ -22,6 +22,24 @@ public static class BridgeTieProtocol
     /// <summary>Returns the path of the bridge's program, or null if the line is no greeting.</summary>
     public static string? ParseGreeting(string? line) =>
         line?.StartsWith(GreetingPrefix, StringComparison.Ordinal) == true ? line[GreetingPrefix.Length..] : null;
+
+    /// <summary>Reports the changes for which a reload has failed. A line without any withdraws the report.</summary>
+    public static string FormatUnapplied(IEnumerable<NodeListChange> changes) =>
+        string.Join(' ', changes.Select(static change => $"{change.Kind}:{change.Node}").Prepend(UnappliedWord));
+
+    /// <summary>Returns null for any other line. Kinds of change that only a newer bridge knows are left out.</summary>
+    public static IReadOnlyList<NodeListChange>? ParseUnapplied(string line)
+    {
+        if (line.Split(' ') is not [UnappliedWord, .. var words]) return null;
+        List<NodeListChange> changes = [];
+        foreach (var word in words)
+        {
+            if (word.Split(':', 2) is [var name, var node] && Enum.TryParse(name, out NodeListChangeKind kind))
+                changes.Add(new(kind, node));
+        }
+
+        return changes;
+    }
 
     /// <summary>Connects to the daemon's socket for the bridge. Returns null if nothing listens there, or if access is denied.</summary>
     public static Socket? TryConnect(string apiSocket)

@@ -554,6 +554,12 @@ public sealed record ProblemKind(string Name, IReadOnlyList<ProblemSeverity> Lev
         + "from any member, or a test from that node.",
         "Fix the reported error, then run `mbr alert test NAME` on that node.");
 
+    public static readonly ProblemKind CorosyncConfIgnored = Define("corosync-conf-ignored", [Warning],
+        "a change to corosync.conf on {0} has no effect",
+        "`corosync-cfgtool -R` failed, because corosync.conf has changed its nodes, links or votes, and the cluster "
+        + "[does not run from that file](../migration/corosync-clients.md#pcs-and-crmsh).",
+        "Make the same change with `mbr cluster invite`, `mbr cluster leave` or `mbr config edit`. Or undo the edit, and reload again.");
+
     public static readonly ProblemKind FaultInjection = Define("fault-injection", [Note],
         "A daemon was started with `--allow-fault-injection`.", "Restart the daemon without this flag.");
 

@@ -19,6 +19,8 @@ internal static class BridgeProcess
     /// <summary>The same as the daemon's ring thread. A sender spins inside libqb while the event loop waits for a processor.</summary>
     private const int LoopNiceValue = -5;
 
+    private const string CorosyncDirectory = "/etc/corosync";
+
     /// <param name="isIndependent">The daemon runs the bridge as a resource, and so must not end with it.</param>
     /// <exception cref="BridgeException">The bridge cannot start, or has lost the daemon.</exception>
     public static void Run(string socketPath, bool isIndependent)
@@ -61,7 +63,7 @@ internal static class BridgeProcess
             var watching = Task.WhenAny(cluster.WatchQuorumAsync(), cluster.WatchSettingsAsync(), stop.AnswerQuestionsAsync()).Unwrap();
             if (await Task.WhenAny(watching, cluster.WaitForRevisionAsync(1)) != watching)
             {
-                Listen(loop, server, cluster, stop);
+                Listen(loop, server, cluster, stop, tie);
                 var status = $"serving corosync's clients as node {cluster.Settings.Node} of the cluster {cluster.Settings.Cluster}";
                 BridgeLog.Write(status);
                 SystemdNotifier.FromEnvironment(static (_, cause) => BridgeLog.Write($"cannot notify systemd: {cause}")).NotifyReady(status);
@@ -79,22 +81,26 @@ internal static class BridgeProcess
         }
     }
 
-    private static void Listen(EventLoop loop, IpcServer server, ClusterMonitor cluster, DaemonStop stop)
+    private static void Listen(EventLoop loop, IpcServer server, ClusterMonitor cluster, DaemonStop stop, DaemonTie? tie)
     {
         var store = new CmapStore();
-        var access = new AccessKeys(store, "/etc/corosync");
+        var access = new AccessKeys(store, CorosyncDirectory);
+        var check = new ReloadCheck($"{CorosyncDirectory}/corosync.conf", () => cluster.Settings.Nodes, TimeProvider.System);
         var keys = new ClusterKeys(store);
         access.LoadFiles();
         UpdateKeys();
         cluster.SettingsChanged += UpdateKeys;
+        cluster.SettingsChanged += check.OnClusterChanged;
+        check.Changed += UpdateKeys;
+        check.Changed += () => tie?.ReportUnapplied(check.Unapplied);
         cluster.ViewChanged += _ => UpdateKeys();
         server.IsAdmitted = access.IsAdmitted;
         server.Listen("cmap", connection => new CmapHandler(connection, store, cluster));
-        server.Listen("cfg", connection => new CfgHandler(connection, cluster, stop, access));
+        server.Listen("cfg", connection => new CfgHandler(connection, cluster, stop, access, check));
         server.Listen("quorum", connection => new QuorumHandler(connection, cluster));
         server.Listen("votequorum", connection => new VoteQuorumHandler(connection, cluster));
         new CpgService(loop, server, cluster).Listen();
 
-        void UpdateKeys() => keys.Update(cluster.Settings, cluster.View);
+        void UpdateKeys() => keys.Update(cluster.Settings, cluster.View, check.Accepted?.Version ?? 0);
     }
 }

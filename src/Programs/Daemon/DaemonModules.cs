@@ -222,7 +222,7 @@ internal sealed class DaemonModules
             Driver, ring, records.QuorumStates, records.Resources, _parts.Keeper.Status, _parts.Keeper.Fencing,
             SampleProcess, inspector, node.QuorumFormatter, _parts.Problems, _parts.Reports, reload,
             _parts.CommandLine.AllowFaultInjection)
-        { Disk = disk, NextStart = new NextStartInspector(Self, reload) };
+        { Disk = disk, NextStart = new NextStartInspector(Self, reload), GetUnappliedChanges = () => _parts.BridgeTie.UnappliedChanges };
         return new ProblemMonitor(
             RingHost, _parts.Problems, _parts.Reports, facts.CollectAsync, TimeProvider.System, facts.GetLocalStateHash)
         {

@@ -14,16 +14,27 @@ public class CmapTests
     {
         var keys = new ClusterKeys(_store);
         var settings = new GetSettingsResponse { Cluster = "c", Quorum = new ConfiguredQuorum { TwoNode = true, WaitForAll = true } };
-        keys.Update(settings, ReportedView.None);
+        keys.Update(settings, ReportedView.None, fileVersion: 0);
         List<(string, bool)> changes = [];
         _store.Changed += (key, _, value) => changes.Add((key, value is not null));
 
         settings.Quorum = new ConfiguredQuorum();
-        keys.Update(settings, ReportedView.None);
+        keys.Update(settings, ReportedView.None, fileVersion: 0);
 
         Assert.Equal(
             [("quorum.two_node", false), ("runtime.votequorum.wait_for_all_status", false), ("runtime.votequorum.two_node", true)],
             changes);
+    }
+
+    [Fact]
+    public void Version_of_the_file_and_a_single_vote_have_keys_of_corosyncs_types()
+    {
+        var settings = new GetSettingsResponse { Quorum = new ConfiguredQuorum(), Nodes = { new ConfiguredNode { Node = 1, Votes = 1 } } };
+
+        new ClusterKeys(_store).Update(settings, ReportedView.None, fileVersion: 7);
+
+        Assert.True(CmapValue.Of(7UL).IsSameAs(_store.Find("totem.config_version")));
+        Assert.True(CmapValue.Of(1U).IsSameAs(_store.Find("nodelist.node.0.quorum_votes")));
     }
 
     [Fact]

@@ -9,7 +9,8 @@ using Membership.V1;
 namespace Membership.Corosync.Cfg;
 
 /// <summary>Serves one connection of libcfg.</summary>
-internal sealed class CfgHandler(IpcConnection connection, ClusterMonitor cluster, DaemonStop stop, AccessKeys access) : IIpcHandler
+internal sealed class CfgHandler(IpcConnection connection, ClusterMonitor cluster, DaemonStop stop, AccessKeys access, ReloadCheck check)
+    : IIpcHandler
 {
     private const int ReenableResponse = 1, TrackStartResponse = 2, TrackStopResponse = 3, KillResponse = 8, ShutdownResponse = 9;
     private const int ShutdownEvent = 10, LocalNodeResponse = 12, AnswerResponse = 13, ReloadResponse = 14, ReopenLogsResponse = 15;
@@ -89,6 +90,11 @@ internal sealed class CfgHandler(IpcConnection connection, ClusterMonitor cluste
         var result = await cluster.Daemon.Admin.ReloadAsync(new ReloadRequest { Apply = true, Everywhere = true });
         foreach (var error in result.Mistakes) BridgeLog.Write($"the configuration was not reloaded: line {error.Line}: {error.Message}");
         await cluster.RefreshAsync();
-        return new IpcMessage(ReloadResponse, result.Mistakes.Count == 0 ? CsError.Ok : CsError.InvalidParam);
+        if (result.Mistakes.Count > 0) return new IpcMessage(ReloadResponse, CsError.InvalidParam);
+        if (await check.TryAcceptAsync()) return new IpcMessage(ReloadResponse);
+        BridgeLog.Write(
+            $"the reload failed: corosync.conf {string.Join(", ", check.Unapplied.Select(static change => change.Describe()))}, "
+            + "but the cluster does not run from that file. Make the change with mbr; see: mbr explain corosync-conf-ignored");
+        return new IpcMessage(ReloadResponse, CsError.NotSupported);
     }
 }

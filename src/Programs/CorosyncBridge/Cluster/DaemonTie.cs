@@ -10,6 +10,9 @@ namespace Membership.Corosync.Cluster;
 /// <summary>Ties the daemon's life to the bridge's: the daemon leaves the cluster when the bridge stops, dies or hangs.</summary>
 internal sealed class DaemonTie(string apiSocket, TimeProvider time) : IDisposable
 {
+    /// <summary>Keeps a report short enough for one write to the socket.</summary>
+    private const int ChangesMax = 8;
+
     /// <summary>A daemon whose own resources need longer continues its stop without the bridge.</summary>
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(100);
 
@@ -37,6 +40,9 @@ internal sealed class DaemonTie(string apiSocket, TimeProvider time) : IDisposab
             Send(BridgeTieProtocol.Heartbeat);
         }
     }
+
+    /// <summary>The daemon lists the changes as a problem, because cluster tools discard the result of a reload.</summary>
+    public void ReportUnapplied(IEnumerable<NodeListChange> changes) => Send(BridgeTieProtocol.FormatUnapplied(changes.Take(ChangesMax)));
 
     /// <summary>Stops the daemon in order. Returns when it has exited, so that a start that follows at once gets a new daemon.</summary>
     /// <exception cref="BridgeException">The daemon does not exit.</exception>

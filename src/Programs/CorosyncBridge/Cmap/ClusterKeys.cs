@@ -8,12 +8,14 @@ internal sealed class ClusterKeys(CmapStore store)
 {
     private Dictionary<string, CmapValue> _keys = [];
 
-    public void Update(GetSettingsResponse settings, ReportedView view)
+    /// <param name="fileVersion">The <c>config_version</c> of corosync.conf.</param>
+    public void Update(GetSettingsResponse settings, ReportedView view, ulong fileVersion)
     {
         var oldKeys = _keys.Keys;
         _keys = new Dictionary<string, CmapValue>
         {
             ["totem.version"] = CmapValue.Of(2),
+            ["totem.config_version"] = CmapValue.Of(fileVersion),
             ["totem.cluster_name"] = CmapValue.Of(settings.Cluster),
             ["totem.transport"] = CmapValue.Of("knet"),   // corosync's tools show the state of each link only for this transport
             ["runtime.config.totem.token"] = CmapValue.Of((uint)settings.TokenMs),
@@ -51,7 +53,7 @@ internal sealed class ClusterKeys(CmapStore store)
     {
         _keys[$"{prefix}.nodeid"] = CmapValue.Of(node.Node);
         _keys[$"{prefix}.name"] = CmapValue.Of(node.Name);
-        if (node.Votes != 1) _keys[$"{prefix}.quorum_votes"] = CmapValue.Of((uint)node.Votes);
+        _keys[$"{prefix}.quorum_votes"] = CmapValue.Of((uint)node.Votes);
         foreach (var (link, address) in node.Addresses.Index()) _keys[$"{prefix}.ring{link}_addr"] = CmapValue.Of(address);
     }
 

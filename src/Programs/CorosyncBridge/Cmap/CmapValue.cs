@@ -18,6 +18,8 @@ internal sealed class CmapValue(CmapType type, byte[] bytes)
 
     public static CmapValue Of(uint number) => new(CmapType.UInt32, BitConverter.GetBytes(number));
 
+    public static CmapValue Of(ulong number) => new(CmapType.UInt64, BitConverter.GetBytes(number));
+
     public static CmapValue Of(bool flag) => new(CmapType.UInt8, BitConverter.GetBytes(flag));
 
     /// <summary>Returns null if the bytes from a client do not fit the type.</summary>

@@ -20,6 +20,13 @@ internal sealed class BridgeTie(
     /// <summary>A slow bridge only delays its clients, and its loss gets the node fenced. So a short timing does not apply to it.</summary>
     private static readonly TimeSpan SilenceMin = TimeSpan.FromSeconds(5);
 
+    /// <summary>The changes to corosync.conf for which a reload has failed. Thread-safe.</summary>
+    public IReadOnlyList<NodeListChange> UnappliedChanges
+    {
+        get => Volatile.Read(ref field);
+        private set => Volatile.Write(ref field, value);
+    } = [];
+
     public IEnumerable<Task> Start(CancellationToken cancellationToken) => socket is null ? [] : [RunAsync(socket, cancellationToken)];
 
     private async Task RunAsync(BridgeSocket listener, CancellationToken cancellationToken)
@@ -69,6 +76,7 @@ internal sealed class BridgeTie(
             {
                 case null: return new BridgeEnd("has exited unexpectedly");
                 case BridgeTieProtocol.Stop: return new BridgeEnd(null);
+                case var line when BridgeTieProtocol.ParseUnapplied(line) is { } changes: UnappliedChanges = changes; break;
             }
         }
     }

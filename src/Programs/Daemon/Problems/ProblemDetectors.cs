@@ -30,6 +30,7 @@ internal static class ProblemDetectors
         NextStartProblems.Detect,
         DisturbanceProblems.Detect,
         AlertProblems.Detect,
+        BridgeProblems.Detect,
     ];
 
     /// <summary>Runs all detectors. Of several problems with the same id, returns the first of the gravest.</summary>

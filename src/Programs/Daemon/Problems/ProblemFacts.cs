@@ -81,6 +81,9 @@ internal sealed record ProblemFacts(
     /// <summary>By receiver: why this node cannot deliver alerts to it.</summary>
     public IReadOnlyDictionary<string, string> AlertFailures { get; init; } = new Dictionary<string, string>();
 
+    /// <summary>The changes to this node's corosync.conf for which a reload through the bridge has failed.</summary>
+    public IReadOnlyList<NodeListChange> UnappliedCorosyncChanges { get; init; } = [];
+
     /// <summary>True if this daemon allows fault injection.</summary>
     public bool AllowsFaultInjection { get; init; }
 

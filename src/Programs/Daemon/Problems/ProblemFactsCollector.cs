@@ -6,6 +6,7 @@ using Membership.Daemon.Reports;
 using Membership.Daemon.Resources;
 using Membership.Daemon.State;
 using Membership.Daemon.Views;
+using Membership.KeeperContract;
 
 namespace Membership.Daemon.Problems;
 
@@ -41,6 +42,9 @@ internal sealed class ProblemFactsCollector(
     /// <summary>Null if the node has no state directory.</summary>
     public DiskProbe? Disk { get; init; }
 
+    /// <summary>Returns the changes to corosync.conf for which a reload through the bridge has failed.</summary>
+    public Func<IReadOnlyList<NodeListChange>> GetUnappliedChanges { get; init; } = static () => [];
+
     /// <summary>If null, the files for the next start are not inspected.</summary>
     public NextStartInspector? NextStart { get; init; }
 
@@ -52,7 +56,7 @@ internal sealed class ProblemFactsCollector(
     public int GetLocalStateHash() =>
         HashCode.Combine(
             (hostInspector.FreeSpaceLevel, Disk?.IsHung), keeper.IsResponding,
-            keeper.IsFrozen,
+            (keeper.IsFrozen, GetUnappliedChanges()),
             (hostInspector.ConfigurationWriteTime, hostInspector.DirectoryWriteTime, NextStart?.GetKeyFileStamp()),
             hostInspector.CompletedAgentQueries, reload.ReloadCount, driver.Current.ResolvedNames,
             keeper.ScanWarnings.Aggregate(0, static (hash, remark) => HashCode.Combine(hash, remark.Name, remark.Kind)));
@@ -94,6 +98,7 @@ internal sealed class ProblemFactsCollector(
             ClockOffsets = reports.ReadLatest().Where(static each => each.Value.ClockOffset is not null)
                 .ToDictionary(static each => each.Key, static each => each.Value.ClockOffset.GetValueOrDefault()),
             AlertFailures = registry.AlertFailures,
+            UnappliedCorosyncChanges = GetUnappliedChanges(),
             AllowsFaultInjection = allowsFaults,
         };
     }

@@ -60,6 +60,23 @@ public sealed class BridgeFaultTests(ITestOutputHelper output) : IAsyncLifetime,
     }
 
     [LabFact]
+    public async Task Reload_fails_and_is_a_problem_until_the_cluster_has_the_change_to_corosync_conf()
+    {
+        await _cluster.RunAsync("n1", """
+            corosync-cfgtool -R
+            corosync-cmapctl -g nodelist.node.0.quorum_votes | grep -F '(u32) = 1'
+            sed -i 's/^nodeid: 1$/&\nquorum_votes: 2/; s/^totem {$/&\nconfig_version: 5/' /etc/corosync/corosync.conf
+            """);
+
+        Assert.Contains("NOT_SUPPORTED", await _cluster.RunAsync("n1", "! corosync-cfgtool -R 2>&1"), StringComparison.Ordinal);
+        await _cluster.WaitAsync("n1", "(mbr status --json || true) | grep 'changes the votes of n1'");
+
+        await _cluster.RunAsync("n1", "sed -i 's/id: 1,/& votes: 2,/' /etc/membership/membership.yaml; corosync-cfgtool -R");
+        await _cluster.WaitAsync("n1", "problems=$(mbr problem list --json); [[ $problems != *corosync-conf-ignored* ]]");
+        await _cluster.RunAsync("n1", "corosync-cmapctl -g totem.config_version | grep -F '(u64) = 5'");
+    }
+
+    [LabFact]
     public async Task Lost_daemon_breaks_the_connections_and_ends_the_bridge()
     {
         await JoinAsync();
