@@ -17,7 +17,7 @@ public sealed class RouterElectionTests
     [InlineData(128, true, 100)]
     [InlineData(100, true, 100)]
     [InlineData(100, false, 3600)]
-    [InlineData(0, false, 100)]
+    [InlineData(0, false, 600)]
     [InlineData(200, true, 3600)]
     public void Start_waits_for_silence_unless_the_master_is_a_node_or_can_be_preempted(int? priority, bool preempt, int startMs)
     {
@@ -29,7 +29,7 @@ public sealed class RouterElectionTests
     }
 
     [Fact]
-    public void Only_the_resignation_of_the_master_itself_ends_the_wait()
+    public void Only_the_resignation_of_the_master_itself_ends_the_wait_after_the_skew_time()
     {
         Hear(100, 200);
         Hear(200, 0, host: 8);
@@ -37,7 +37,52 @@ public sealed class RouterElectionTests
 
         Hear(300, 0);
 
-        Assert.Equal(At(300), _election.BlockedUntil);
+        Assert.Equal(At(800), _election.BlockedUntil);
+    }
+
+    [Theory]
+    [InlineData(true, 3, false)]
+    [InlineData(true, 5, true)]
+    [InlineData(false, 9, false)]
+    public void Tie_between_masters_goes_to_the_greater_address_if_it_lasts(bool winsTie, int advertisements, bool yields)
+    {
+        BecomeMaster();
+
+        for (var count = 1; count <= advertisements; count++) Hear(5000 + (1000 * count), 128, winsTie: winsTie);
+
+        Assert.Equal(yields ? RouterPhase.Yielding : RouterPhase.Master, _election.Phase);
+    }
+
+    [Fact]
+    public void Equal_router_that_keeps_the_address_is_the_master_until_it_falls_silent()
+    {
+        Assert.False(_election.TryDeferToEqual(At(0)));
+        Hear(100, 128);
+
+        Assert.True(_election.TryDeferToEqual(At(200)));
+        Hear(1100, 128);
+        Assert.Equal(At(4600), _election.BlockedUntil);
+
+        Hear(5000, 128);
+        Assert.Null(_election.FindMaster(At(5000)));
+    }
+
+    [Theory]
+    [InlineData(RouterProtocol.Vrrp3, "10.0.0.100", true)]
+    [InlineData(RouterProtocol.Vrrp3, "10.0.0.102", false)]
+    [InlineData(RouterProtocol.Vrrp2, "10.0.0.100", false)]
+    public void Only_version_3_follows_a_router_with_partly_other_addresses(RouterProtocol protocol, string first, bool isFollowed)
+    {
+        var identity = new RouterIdentity(Spec with { Protocol = protocol }, password: null);
+        var heard = new Advertisement(IPAddress.Parse("10.0.0.9"), protocol, 200, 1000)
+        {
+            IsMulticast = true,
+            Addresses = [IPAddress.Parse(first), IPAddress.Parse("10.0.0.101")],
+        };
+
+        Assert.Equal(isFollowed, identity.FindMismatch(heard) is null);
+        Assert.StartsWith(
+            "uses the addresses", identity.FindMismatch(heard) ?? identity.FindToleratedMismatch(heard), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -107,8 +152,8 @@ public sealed class RouterElectionTests
 
     private static TimeSpan At(int milliseconds) => TimeSpan.FromMilliseconds(milliseconds);
 
-    private void Hear(int time, int priority, byte host = 9) =>
-        _election.OnAdvertisement(At(time), new Advertisement(new IPAddress([10, 0, 0, host]), RouterProtocol.Vrrp3, priority, 1000));
+    private void Hear(int time, int priority, byte host = 9, bool winsTie = false) => _election.OnAdvertisement(
+        At(time), new Advertisement(new IPAddress([10, 0, 0, host]), RouterProtocol.Vrrp3, priority, 1000), winsTie);
 
     private void BecomeMaster()
     {

@@ -125,9 +125,10 @@ internal sealed class AddressAnnouncer(
     /// Waits until no other host responds for the address. The wait is limited to one lease, the longest that a previous owner can respond
     /// after a suspend and resume.
     /// </summary>
-    public async Task WaitUntilAddressFreeAsync(HostInterface nic, CancellationToken cancellationToken)
+    /// <returns>False if a router outside the cluster turns out to be the master.</returns>
+    public async Task<bool> WaitUntilAddressFreeAsync(HostInterface nic, CancellationToken cancellationToken)
     {
-        if (_neighbours is not { } neighbours) return;
+        if (_neighbours is not { } neighbours) return true;
         await (_lateReplyWait ?? Task.CompletedTask);
         var startedAt = time.GetTimestamp();
         var lease = TimeSpan.FromMilliseconds(guard.RemainingLeaseMs);
@@ -141,13 +142,15 @@ internal sealed class AddressAnnouncer(
             {
                 if (isFirst) log($"{doubted} claimed {address}, but answers no unicast probe; taking the address");
             }
-            else if (time.GetElapsedTime(startedAt) > waitMax && !router.IsDisplacing) throw GiveUp(nic, claimant);
+            else if (time.GetElapsedTime(startedAt) > waitMax && !router.IsDisplacing)
+                return router.TryDeferToEqual() ? false : throw GiveUp(nic, claimant);
             else if (isFirst)
                 log($"{address} is still in use by {claimant} on {nic.Name}; waiting up to {waitMax.TotalSeconds:0.#} s for that host to "
                     + $"release it");
         }
 
         contested.Remove(address);
+        return true;
     }
 
     /// <summary>Probes each claimant by unicast, and returns the hosts that claim the address meanwhile.</summary>

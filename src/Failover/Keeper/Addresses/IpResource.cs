@@ -86,7 +86,8 @@ internal sealed class IpResource : IResource, IHoldsAddress, ISchedulesChecks, I
             () => _announcer.IsAddressFree() ? Assign(nic, cancellationToken) : null, OnAdded);
         if (!await _batcher.StartAsync(steps))
         {
-            await _announcer.WaitUntilAddressFreeAsync(nic, cancellationToken);
+            while (!await _announcer.WaitUntilAddressFreeAsync(nic, cancellationToken))
+                await _router.WaitForTurnAsync(() => GetConnectedInterface(), _onBackup, cancellationToken);
             var single = Assign(nic, cancellationToken);
             OnAdded(single, single.Add());
         }

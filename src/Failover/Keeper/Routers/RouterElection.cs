@@ -24,7 +24,8 @@ internal enum RouterAction { None, Advertise, Release }
 /// <summary>Decides between the cluster and the routers outside it. Performs no I/O; times are on one monotonic clock.</summary>
 /// <remarks>
 /// Nodes never elect each other here, because the lease decides among them. An advertisement with the cluster's own priority is taken to
-/// come from a node. Its source address would not show that: during a migration, the other router runs on a node.
+/// come from a node, until its sender outlasts the lease of any previous owner. The source address would not show that: during a
+/// migration, the other router runs on a node.
 /// </remarks>
 internal sealed class RouterElection(VirtualRouterSpec spec)
 {
@@ -38,8 +39,14 @@ internal sealed class RouterElection(VirtualRouterSpec spec)
     private static readonly TimeSpan AnswerPause = TimeSpan.FromMilliseconds(100);
 
     private Advertisement? _master;
+    private EqualRouter? _equal;
     private TimeSpan _foreignUntil;
     private TimeSpan _advertisedAt;
+
+    /// <summary>The last router that advertised the cluster's own priority.</summary>
+    /// <param name="RivalSince">Since when it has advertised although this node is the master, or null.</param>
+    /// <param name="IsMaster">It is known to be outside the cluster, and the cluster defers to it.</param>
+    private sealed record EqualRouter(Advertisement Heard, TimeSpan Until, TimeSpan? RivalSince, bool IsMaster);
 
     public VirtualRouterSpec Spec { get; set; } = spec;
 
@@ -61,18 +68,38 @@ internal sealed class RouterElection(VirtualRouterSpec spec)
     public void OnListening(TimeSpan now) =>
         (_master, BlockedUntil) = (null, Phase == RouterPhase.Listening ? now + GetMasterDownTime(Spec.IntervalMs) : now);
 
-    public void OnAdvertisement(TimeSpan now, Advertisement heard)
+    /// <param name="winsTie">The sender's address is greater than the one from which this node advertises.</param>
+    public void OnAdvertisement(TimeSpan now, Advertisement heard, bool winsTie)
     {
-        var (isForeign, isResignation, isBetter) = (heard.Priority != Spec.Priority, heard.Priority == 0, heard.Priority > Spec.Priority);
+        var isResignation = heard.Priority == 0;
         var expiry = now + GetMasterDownTime(isResignation ? Spec.IntervalMs : heard.IntervalMs);
+        _equal = heard.Priority == Spec.Priority ? FollowEqual(now, heard, expiry, winsTie) : null;
+        var isBetter = heard.Priority > Spec.Priority || _equal is { IsMaster: true };
+        var isForeign = isBetter || heard.Priority != Spec.Priority;
         if (isForeign) _foreignUntil = expiry;
         var isServing = Phase is RouterPhase.Preparing or RouterPhase.Master;
         if (isBetter || (isForeign && !isResignation && !Spec.Preempt && !isServing)) (_master, BlockedUntil) = (heard, expiry);
-        else if (FindMaster(now) is not { } master || master.Source.Equals(heard.Source)) (_master, BlockedUntil) = (null, now);
+        else if (FindMaster(now) is not { } master || master.Source.Equals(heard.Source))
+        {
+            // After a resignation, the skew lets a better backup advertise first.
+            var end = isResignation && Spec.Protocol != RouterProtocol.Carp ? now + GetSkew(heard.IntervalMs) : now;
+            BlockedUntil = BlockedUntil < end ? BlockedUntil : end;
+        }
 
         if (isServing && isBetter) (Phase, Deadline) = (RouterPhase.Yielding, now + Overlap);
         else if (Phase == RouterPhase.Master && isForeign) AdvanceDeadline(_advertisedAt + AnswerPause);
         else if (Phase == RouterPhase.Yielding && isForeign && !isResignation) AdvanceDeadline(now + Overlap);
+    }
+
+    /// <summary>
+    /// Call when another host keeps answering for the address although no node may. Returns true if a router with the cluster's priority is
+    /// advertising. That router is then the master, because an equal priority does not preempt.
+    /// </summary>
+    public bool TryDeferToEqual(TimeSpan now)
+    {
+        if (Phase != RouterPhase.Listening || _equal is not { } equal || now >= equal.Until) return false;
+        (_equal, _master, BlockedUntil, _foreignUntil) = (equal with { IsMaster = true }, equal.Heard, equal.Until, equal.Until);
+        return true;
     }
 
     /// <summary>Reports which of the router's addresses are active on this node.</summary>
@@ -106,8 +133,19 @@ internal sealed class RouterElection(VirtualRouterSpec spec)
 
     private void AdvanceDeadline(TimeSpan time) => Deadline = Deadline < time ? Deadline : time;
 
+    // RFC 9568 gives a tie between two masters to the greater address at once. Waiting first rules out a node that is about to stop.
+    private EqualRouter FollowEqual(TimeSpan now, Advertisement heard, TimeSpan expiry, bool winsTie)
+    {
+        var known = _equal is { } equal && now < equal.Until && equal.Heard.Source.Equals(heard.Source) ? equal : null;
+        TimeSpan? since = Phase == RouterPhase.Master ? known?.RivalSince ?? now : null;
+        var hasWon = winsTie && Spec.Protocol != RouterProtocol.Carp && now - since >= GetMasterDownTime(Spec.IntervalMs);
+        return new EqualRouter(heard, expiry, since, hasWon || known is { IsMaster: true });
+    }
+
     // RFC 9568, "Parameters per Virtual Router": three intervals, plus a skew that lets the best backup go first.
-    private TimeSpan GetMasterDownTime(int intervalMs) => TimeSpan.FromMilliseconds((3 * intervalMs) + Spec.Protocol switch
+    private TimeSpan GetMasterDownTime(int intervalMs) => TimeSpan.FromMilliseconds(3 * intervalMs) + GetSkew(intervalMs);
+
+    private TimeSpan GetSkew(int intervalMs) => TimeSpan.FromMilliseconds(Spec.Protocol switch
     {
         RouterProtocol.Carp => Spec.IntervalMs % 1000,
         RouterProtocol.Vrrp2 => (256 - Spec.Priority) * 1000 / 256,

@@ -56,19 +56,23 @@ internal sealed class RouterIdentity(VirtualRouterSpec spec, string? password)
             return $"uses another password than the one in {spec.SecretFile}";
         if (spec.Protocol == RouterProtocol.Vrrp2 && other.IntervalMs != spec.IntervalMs)
             return Compare($"the interval {other.IntervalMs / 1000}s", $"{spec.IntervalMs / 1000}s");
-        return _addresses.ToHashSet().SetEquals(other.Addresses)
-            ? null
-            : Compare($"the addresses {Describe(other.Addresses)}", Describe(_addresses));
+
+        // RFC 9568 only logs other addresses. Without any common one, the router is unrelated, and yielding to it would be an outage.
+        return spec.Protocol == RouterProtocol.Vrrp3 && other.Addresses.Any(_addresses.Contains) ? null : CompareAddresses(other);
     }
 
-    /// <summary>The cluster accepts both checksum variants, but the other router probably accepts only its own.</summary>
-    public string? FindChecksumMismatch(Advertisement other) => spec.PseudoHeader is { } own && own != other.HasPseudoHeader
+    /// <summary>Describes a difference that the cluster accepts, but for which the other router may discard its advertisements.</summary>
+    public string? FindToleratedMismatch(Advertisement other) => spec.PseudoHeader is { } own && own != other.HasPseudoHeader
         ? Compare($"the checksum {(own ? "plain" : "pseudo-header")}", own ? "pseudo-header" : "plain")
-        : null;
+        : spec.Protocol == RouterProtocol.Vrrp3 ? CompareAddresses(other) : null;
 
     public static string DescribePriority(RouterProtocol protocol, int priority) => protocol == RouterProtocol.Carp
         ? $"base {(ushort.MaxValue - priority) >> 8} and skew {(ushort.MaxValue - priority) & 0xFF}"
         : $"priority {priority}";
+
+    private string? CompareAddresses(Advertisement other) => _addresses.ToHashSet().SetEquals(other.Addresses)
+        ? null
+        : Compare($"the addresses {Describe(other.Addresses)}", Describe(_addresses));
 
     private static string Compare(string other, string own) => $"uses {other}, but the cluster uses {own}";
 

@@ -23,6 +23,7 @@ internal sealed class RouterInstance : IDisposable
     private RouterIdentity _identity;
     private AdvertisementSocket? _socket;
     private string? _password;
+    private byte[]? _source;   // The address from which the last advertisement was sent.
     private bool _heardPseudoHeader = true;
     private bool _isDisposed;
 
@@ -100,8 +101,9 @@ internal sealed class RouterInstance : IDisposable
         else
         {
             _heardPseudoHeader = heard.HasPseudoHeader;
-            Election.OnAdvertisement(now, heard);
-            if (_identity.FindChecksumMismatch(heard) is { } checksum) Findings.OnMismatch(now, heard, checksum);
+            var winsTie = _source is not null && heard.Source.GetAddressBytes().AsSpan().SequenceCompareTo(_source) > 0;
+            Election.OnAdvertisement(now, heard, winsTie);
+            if (_identity.FindToleratedMismatch(heard) is { } tolerated) Findings.OnMismatch(now, heard, tolerated);
             else if (Election.Phase == RouterPhase.Master && heard.Priority > 0) Findings.OnRival(now, heard, Spec);
         }
     }
@@ -123,7 +125,11 @@ internal sealed class RouterInstance : IDisposable
             }
         }
 
-        byte[] Build(IPAddress from, IPAddress to) => _identity.BuildPacket(priority, from, to, Spec.PseudoHeader ?? _heardPseudoHeader);
+        byte[] Build(IPAddress from, IPAddress to)
+        {
+            _source = from.GetAddressBytes();
+            return _identity.BuildPacket(priority, from, to, Spec.PseudoHeader ?? _heardPseudoHeader);
+        }
     }
 
     private void OnTimer()

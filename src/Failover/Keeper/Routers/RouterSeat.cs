@@ -37,6 +37,9 @@ internal sealed class RouterSeat(VirtualRouters routers, string name, Func<bool>
         }
     }
 
+    /// <inheritdoc cref="RouterElection.TryDeferToEqual"/>
+    public bool TryDeferToEqual() => Query(election => election.TryDeferToEqual(routers.Now));
+
     /// <summary>Reports that the address is active and announced, so that the router may advertise.</summary>
     public void Serve() => routers.SetServed(this, isServed: true);
 

@@ -86,6 +86,35 @@ public sealed class ForeignRouterTests(ITestOutputHelper output) : RouterTest(ou
     }
 
     [LegacyProductFact(Keepalived)]
+    public async Task Master_with_the_same_priority_stays_the_master_until_it_disappears()
+    {
+        PrepareNetwork(Resources);
+        StartKeepalived(CreateInstance(51, $"{Address}/24", priority: 200));
+        await WaitForOwnerAsync(Foreign, other: 1);
+
+        await StartNodesAsync();
+        await WaitForStateAsync("gw", ResourceState.Backup);
+        Cluster.Network.PowerOff(Foreign);
+
+        Assert.Empty((await WaitForStateAsync("gw", ResourceState.Running)).Failures);
+    }
+
+    [LegacyProductFact(Keepalived)]
+    public async Task Tie_between_two_masters_goes_to_the_greater_address()
+    {
+        PrepareNetwork(Resources);
+        await StartNodesAsync();
+        await WaitForStateAsync("web", ResourceState.Running);
+
+        // A backup accepts a master with its own priority, so that router has to miss the advertisements.
+        Run(Foreign, "nft 'add table ip t; add chain t in { type filter hook input priority 0; }; add rule t in ip protocol 112 drop'");
+        StartKeepalived(CreateInstance(51, $"{Address}/24", priority: 200));
+
+        await WaitForOwnerAsync(Foreign, other: 1);
+        Assert.Empty((await WaitForStateAsync("gw", ResourceState.Backup)).Failures);
+    }
+
+    [LegacyProductFact(Keepalived)]
     public async Task Each_mismatch_that_leaves_two_masters_is_a_problem_with_both_values()
     {
         (string Own, string Other, string Text)[] cases =
@@ -97,16 +126,12 @@ public sealed class ForeignRouterTests(ITestOutputHelper output) : RouterTest(ou
             ("version: 2", "virtual_ipaddress {;10.98.0.99/24;}", "addresses .10.98.0.99, 10.98.0.104., but the cluster uses .10.98.0.104"),
             ("version: 2", "unicast_peer {;10.98.0.1;}", "uses unicast, but the cluster uses multicast"),
             ("version: 3, checksum: plain", "version 3", "uses the checksum pseudo-header, but the cluster uses plain"),
-            ("priority: 50", "state MASTER", "has the cluster's priority 50"),
         ];
         PrepareNetwork("resources:" + string.Concat(cases.Select(static (each, index) =>
             $"\n  - {{ name: r{index}, type: ip, address: 10.98.0.{100 + index}/24, vrrp: {{ id: {index + 1}, {each.Own} }} }}")));
         await StartNodesAsync();
         for (var index = 0; index < cases.Length; index++) await WaitForStateAsync($"r{index}", ResourceState.Running);
 
-        // A backup accepts a master with its own priority, so that router first has to miss some advertisements.
-        Run(Foreign,
-            $"nft 'add table ip t; add chain t in {{ type filter hook input priority 0; }}; add rule t in @nh,168,8 {cases.Length} drop'");
         StartKeepalived(string.Concat(cases.Select(static (each, index) =>
             CreateInstance(index + 1, $"10.98.0.{100 + index}/24", each.Other, priority: 50))));
 
