@@ -11,6 +11,7 @@ internal sealed class RouteResource(RouteSettings settings, InterfaceMonitor int
     private const int NoSuchRoute = 3;
 
     private bool _mayExist;
+    private long? _checkedSourceOrder;
     private volatile bool _isExpired;
 
     public TimeSpan? HealthCheckInterval => TimeSpan.FromSeconds(1);
@@ -45,6 +46,8 @@ internal sealed class RouteResource(RouteSettings settings, InterfaceMonitor int
         if (run.Hold.IsSet) return Task.FromResult(HealthCheckResult.Healthy);
         var errno = Add(flags: 0);
         if (errno == 0) run.Log($"restored the route to {settings.To}, which had been removed");
+        else if (errno == Libc.Eexist && HasLostSource() && Remove() == 0 && (errno = Add(flags: 0)) == 0)
+            run.Log($"restored the source of the route to {settings.To}, which the kernel had cleared");
         return Task.FromResult(errno is 0 or Libc.Eexist || AwaitsVirtualIp(errno)
             ? HealthCheckResult.Healthy
             : new HealthCheckResult(Health.Exited, Describe(errno)));
@@ -55,6 +58,21 @@ internal sealed class RouteResource(RouteSettings settings, InterfaceMonitor int
         : Task.CompletedTask;
 
     public void ForceStop() => _isExpired = true;
+
+    /// <summary>For IPv6, the kernel keeps a route whose source address goes away, and only clears the source.</summary>
+    /// <remarks>The routes are read only after that address has been added anew, because a router can have very many.</remarks>
+    private bool HasLostSource()
+    {
+        if (settings.Source is not { } text || !text.Contains(':')) return false;
+        var source = IPAddress.Parse(text);
+        if (interfaces.FindInterfaceWithAddress(source) is not { } nic || interfaces.ListEntries(nic, source) is not [var entry, ..]
+            || entry.Order == _checkedSourceOrder) return false;
+        using var kernel = new Netlink(Netlink.RouteProtocol);
+        var isLost = false;
+        var errno = kernel.SendAndReceive((_, route) => isLost |= Messages.LacksSource(route), RouteMessages.BuildIpv6Dump());
+        if (errno == 0) _checkedSourceOrder = entry.Order;
+        return isLost;
+    }
 
     /// <summary>The gateway or the source is missing while a virtual IP's interface changes. That address decides what fails.</summary>
     private bool AwaitsVirtualIp(int errno) => errno switch
