@@ -12,6 +12,17 @@ public class AddressBatchTests
 {
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
 
+    [Fact]
+    public void Stop_removes_an_ipv6_address_that_the_kernel_has_not_reported_yet()
+    {
+        var interfaces = new InterfaceMonitor(new InterfaceMemory("/nonexistent", static _ => { }));
+        var (nic, address) = (interfaces.GetByName("lo"), IPAddress.Parse("fd98::100"));
+
+        var removals = new AddressAssignment(interfaces, nic, address, 64, TimeProvider.System).ListRemovals();
+
+        Assert.Equal([new AddressEntry(nic, address, 64)], removals);
+    }
+
     [NetworkFact]
     public async Task Addresses_that_fail_leave_the_batch_and_the_others_run()
     {

@@ -245,8 +245,8 @@ internal sealed class InterfaceMonitor(InterfaceMemory memory)
     }
 
     /// <summary>
-    /// Applies pending netlink notifications. The kernel sends them before it acknowledges a change, so callers always see their own
-    /// changes.
+    /// Applies pending netlink notifications. The kernel sends them before it acknowledges a change, so callers see their own changes.
+    /// The exception is a new IPv6 address, which it reports some milliseconds later.
     /// </summary>
     private void ApplyNotifications()
     {
