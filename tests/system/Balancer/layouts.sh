@@ -3,8 +3,8 @@
 #   layouts.sh [TEST...]      needs root, nftables and python3; MBR and MEMBERSHIPD name other executables
 set -uo pipefail
 
-tests=(blocked_ports clients clients_on_nodes source_nat port_range too_few_servers thousand_servers drain move
-    daemon_restart power_loss)
+tests=(blocked_ports clients clients_on_nodes source_nat port_range too_few_servers keeper_restart thousand_servers drain
+    move daemon_restart power_loss)
 # shellcheck source=steps.sh
 . "$(dirname "$0")/steps.sh"
 api=10.0.0.102 api6=fd00::102 all='s1=[0-9]+ s2=[0-9]+ s3=[0-9]+'
@@ -103,6 +103,22 @@ test_too_few_servers() {
     await prints 's[13]=1' at farm python3 "$traffic" tcp "$api" 80 1
     await prints '(server_down 10.0.0.20[12].){2}unavailable.server_up 10.0.0.201.available' cat events
     rm s2.sick
+}
+
+# The commands run in order, so a repeated "available" would come before the event that is awaited.
+test_keeper_restart() {
+    local pid
+    await prints 3 count_healthy range
+    await grep -x '[0-9]* available' n2/keeper/balancers/range.notified
+    for pid in $(ip netns pids n2); do
+        if grep -qsa -e '--idle-exit' "/proc/$pid/cmdline"; then break; fi
+    done
+    kill -KILL "$pid"
+    : >events
+    touch s1.sick
+    await grep server_down events
+    rm s1.sick
+    prints '(server_up 10.0.0.202.)?server_down 10.0.0.201' cat events
 }
 
 test_thousand_servers() {

@@ -61,6 +61,7 @@ internal sealed class BalancerResource(
         type.Configured -= _changed.Set;
         await Task.WhenAll(_workers);
         _journal?.Dispose();
+        notifier.OnStopped();
         if (await table.ForwardAsync(null) is { } failure) throw new ResourceException(failure);
     }
 

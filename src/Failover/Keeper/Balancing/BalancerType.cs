@@ -46,7 +46,8 @@ internal sealed class BalancerType(KeeperServices services) : IResourceType
             .Select((server, index) => new ServerMonitor(settings, server, index, run, services.Children)).ToList();
         var table = GetTable(run.Record.Name);
         if (run.Record.State is RunState.Running) table.Adopt();
-        return new BalancerResource(settings, monitors, new ServerNotifier(settings, run, services.Children), table, this, run);
+        var notifier = new ServerNotifier(settings, run, services.Children, new AvailabilityRecord(_scripts, run));
+        return new BalancerResource(settings, monitors, notifier, table, this, run);
     }
 
     public PrerequisiteCheck? CreateReadinessCheck(KeeperCommand.AddReadinessTarget target)

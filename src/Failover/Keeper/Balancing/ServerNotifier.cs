@@ -9,7 +9,7 @@ namespace Membership.Keeper.Balancing;
 /// <summary>
 /// Runs the <c>notify</c> commands of a balancer, one at a time and in the order of the events. A failure is only logged.
 /// </summary>
-internal sealed class ServerNotifier(BalancerSettings settings, RunContext run, ChildProcesses children)
+internal sealed class ServerNotifier(BalancerSettings settings, RunContext run, ChildProcesses children, AvailabilityRecord record)
 {
     /// <summary>Further events are logged and dropped.</summary>
     private const int QueuedMax = 4096;
@@ -20,7 +20,7 @@ internal sealed class ServerNotifier(BalancerSettings settings, RunContext run, 
     private bool[] _wasDown = [];
     private bool? _wasAvailable;
 
-    private sealed record Notification(string Event, IReadOnlyList<string> Command, ServerSettings? Server);
+    private sealed record Notification(string Event, IReadOnlyList<string>? Command, ServerSettings? Server, bool? IsAvailable);
 
     /// <summary>Call after each load of the rules.</summary>
     public void OnLoaded(IReadOnlyList<PlannedServer> plan, IReadOnlyList<ServerCondition> conditions)
@@ -33,39 +33,52 @@ internal sealed class ServerNotifier(BalancerSettings settings, RunContext run, 
         }
 
         var isAvailable = plan.Any(server => server.Weight > 0 && server.Settings != settings.Fallback);
-        if (isAvailable && _wasAvailable != true) Enqueue("available", settings.Notify?.Available, server: null);
-        else if (!isAvailable && _wasAvailable != false) Enqueue("unavailable", settings.Notify?.Unavailable, server: null);
+        if (isAvailable != _wasAvailable && settings.Notify is { } notify && (notify.Available ?? notify.Unavailable) is not null)
+            Enqueue(isAvailable ? new("available", notify.Available, null, true) : new("unavailable", notify.Unavailable, null, false));
         (_wasDown, _wasAvailable) = (isDown, isAvailable);
     }
 
-    /// <summary>Sets the verdicts that the previous director has reported. Only changes from them are events.</summary>
-    public void Inherit(IEnumerable<ServerCondition> conditions) =>
+    /// <summary>Sets what the previous director or keeper has reported. Only changes from that are events.</summary>
+    public void Inherit(IEnumerable<ServerCondition> conditions)
+    {
         _wasDown = [.. conditions.Select(static each => each.Failure is { Length: > 0 })];
+        if (run.Record.State is RunState.Running) _wasAvailable = record.Read();
+    }
 
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         while (true)
         {
             var notification = await _queue.Reader.ReadAsync(cancellationToken);
-            if (await RunCommandAsync(notification, cancellationToken) is { } failure)
-                run.Log($"the {notification.Event} command {notification.Command[0]} failed: {failure}");
+            if (notification.IsAvailable is not null) record.Delete();
+            if (notification.Command is { } command && await RunCommandAsync(notification, command, cancellationToken) is { } failure)
+                run.Log($"the {notification.Event} command {command[0]} failed: {failure}");
+            if (notification.IsAvailable is { } isAvailable) record.Write(isAvailable);
         }
     }
 
-    private void Enqueue(string name, IReadOnlyList<string>? command, ServerSettings? server)
+    public void OnStopped() => record.Delete();
+
+    private void Enqueue(string name, IReadOnlyList<string>? command, ServerSettings server)
     {
-        if (command is not null && !_queue.Writer.TryWrite(new(name, command, server)))
-            run.Log($"the {name} command is skipped, because {QueuedMax} commands are waiting");
+        if (command is not null) Enqueue(new(name, command, server, IsAvailable: null));
     }
 
-    private async Task<string?> RunCommandAsync(Notification notification, CancellationToken cancellationToken)
+    private void Enqueue(Notification notification)
+    {
+        if (!_queue.Writer.TryWrite(notification))
+            run.Log($"the {notification.Event} command is skipped, because {QueuedMax} commands are waiting");
+    }
+
+    private async Task<string?> RunCommandAsync(
+        Notification notification, IReadOnlyList<string> command, CancellationToken cancellationToken)
     {
         Dictionary<string,
             string> environment = new() { ["MEMBERSHIP_EVENT"] = notification.Event, ["MEMBERSHIP_ADDRESS"] = settings.Address };
         if (notification.Server is { } server)
             (environment["MEMBERSHIP_SERVER"], environment["MEMBERSHIP_PORT"]) = (server.Address, $"{server.Port ?? settings.FirstPort}");
         var program = new CommandCheck(
-            notification.Command, new ResourceCommonSettings(null, Environment: environment), run.MarkerVariable, children,
+            command, new ResourceCommonSettings(null, Environment: environment), run.MarkerVariable, children,
             () => run.OpenCommandOutput("notify"), run.Time);
         using var timeout = new CancellationTokenSource(CommandTimeout, run.Time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
