@@ -28,6 +28,19 @@ internal sealed class ObservedPair : IDisposable
 
         """;
 
+    /// <summary>Counts its good runs in <c>checked-HOST</c>. Hangs for one run if the file <c>hang-HOST</c> exists.</summary>
+    private const string HangingScript =
+        "#!/bin/sh\nif rm /lab/hang-$(hostname) 2>/dev/null; then exec sleep 30; fi\necho >>/lab/checked-$(hostname)\n";
+
+    /// <summary>Starts nginx, or drains for a second and stops it. Counts its finished runs in <c>ARGUMENT-HOST</c>.</summary>
+    private const string SwitchScript = """
+        #!/bin/sh
+        if [ "$1" = stop ]; then sleep 1; fi
+        systemctl "$1" nginx
+        echo >>"/lab/$1-$(hostname)"
+
+        """;
+
     /// <summary>A resource script for heartbeat.</summary>
     private const string ServiceScript = """
         #!/bin/sh
@@ -51,6 +64,8 @@ internal sealed class ObservedPair : IDisposable
         foreach (var host in Lab.Names)
         {
             Lab.WriteFile(host, "/usr/local/bin/check", CheckScript);
+            Lab.WriteFile(host, "/usr/local/bin/hanging-check", HangingScript);
+            Lab.WriteFile(host, "/usr/local/bin/switch", SwitchScript);
             Lab.WriteFile(host, "/usr/local/bin/state", NotifyScript);
             Lab.WriteFile(host, "/usr/local/bin/generic", NotifyScript);
             Lab.WriteFile(host, "/etc/ha.d/resource.d/service", ServiceScript);
