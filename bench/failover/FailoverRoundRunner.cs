@@ -45,11 +45,16 @@ internal sealed class FailoverRoundRunner(FailoverSystem system, FailoverTestBed
 
     public Task<RoundResult> MeasureOwnerPowerOffAsync() => PowerOffOwnerAsync(MeasureFailoverTime);
 
-    /// <summary>Takes the times from the new owner's announcements. Each virtual IP must also answer a ping.</summary>
-    public Task<RoundResult> MeasureAnnouncementsAsync() => PowerOffOwnerAsync((owner, at) =>
-        bed.IpMonitor.FindAnnouncements(at, owner.MacAddress) is var (_, last)
+    /// <summary>Takes the times from the new owner's announcements. Each probed virtual IP must also answer a ping.</summary>
+    public async Task<RoundResult> MeasureAnnouncementsAsync()
+    {
+        // The wait ends at a fixed time after the last takeover, which also sets the phase of keepalived's advertisements.
+        await WaitForStableOwnerAsync();
+        await Task.Delay(TimeSpan.FromSeconds(Random.Shared.NextDouble()), cancellationToken);
+        return await PowerOffOwnerAsync((owner, at) => bed.IpMonitor.FindAnnouncements(at, owner.MacAddress) is var (_, last)
             ? MeasureFailoverTime(owner, at) with { Time = Stopwatch.GetElapsedTime(at, last) }
             : throw new InvalidOperationException("the new owner has not announced every virtual IP"));
+    }
 
     private async Task<RoundResult> PowerOffOwnerAsync(Func<EmulatedMachine, long, RoundResult> measure)
     {
@@ -133,6 +138,15 @@ internal sealed class FailoverRoundRunner(FailoverSystem system, FailoverTestBed
         return outcome;
     }
 
+    /// <summary>Measures from the restart of the preferred machine, whose daemon was stopped, until it is the only owner again.</summary>
+    public async Task<RoundResult> MeasureFailbackAsync()
+    {
+        await MeasureManualMoveAsync();
+        var at = Stopwatch.GetTimestamp();
+        await WaitForStableOwnerAsync();
+        return MeasureDowntime(at, at);
+    }
+
     public async Task<RoundResult> MeasureWebServerHangAsync()
     {
         var owner = await WaitForStableOwnerAsync();
@@ -171,6 +185,13 @@ internal sealed class FailoverRoundRunner(FailoverSystem system, FailoverTestBed
         var settled = Stopwatch.GetTimestamp();
         await WaitUntilElapsedAsync(settled, ObservationAfterRepair);
         return MeasureDowntime(settled, settled) with { Time = bed.IpMonitor.GetResultsSince(healed).GetLongestDowntime(healed) };
+    }
+
+    /// <summary>Counts downtime and split-brain time from the end of a partition in which both machines served.</summary>
+    public async Task<RoundResult> MeasureSplitBrainAfterHealAsync()
+    {
+        var (_, healed) = await PartitionAndHealAsync();
+        return MeasureDowntime(healed, healed);
     }
 
     private async Task<(long Cut, long Healed)> PartitionAndHealAsync()

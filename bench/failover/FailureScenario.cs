@@ -31,6 +31,9 @@ internal enum ClusterSetupKind
     /// <summary>The same with <see cref="FailureScenario.LargeSetSize"/> virtual IPs.</summary>
     LargeAddressSet,
 
+    /// <summary>The same, and the set returns to the first machine when that starts again.</summary>
+    LargeAddressSetWithFailback,
+
     /// <summary>The virtual IP is exclusive (it must never be on two machines), and each machine has a fence device.</summary>
     FenceDevices,
 
@@ -90,6 +93,13 @@ internal sealed record FailureScenario(string Name, string Title, string MetricN
             round.MeasureManualMoveAsync()) { Setup = ClusterSetupKind.AddressSet },
         new("large-set-off", $"the active node of a pair with {LargeSetSize} virtual IPs loses power", LastAnnouncementMetric, round =>
             round.MeasureAnnouncementsAsync()) { Setup = ClusterSetupKind.LargeAddressSet },
+        new("large-set-moved", $"manual switchover of {LargeSetSize} virtual IPs", DowntimeMetric, round =>
+            round.MeasureManualMoveAsync()) { Setup = ClusterSetupKind.LargeAddressSet },
+        new("large-set-failback", $"the preferred node returns, and takes {LargeSetSize} virtual IPs back", DowntimeMetric, round =>
+            round.MeasureFailbackAsync()) { Setup = ClusterSetupKind.LargeAddressSetWithFailback },
+        new(
+            "large-set-heal", $"two nodes reconnect after a partition in which both had {LargeSetSize} virtual IPs", DowntimeMetric,
+            round => round.MeasureSplitBrainAfterHealAsync()) { Setup = ClusterSetupKind.LargeAddressSet },
         new(
             "exclusive-off", "the node with an exclusive virtual IP loses power, and its fence device confirms it", FailoverTimeMetric,
             round => round.MeasureOwnerPowerOffAsync()) { Setup = ClusterSetupKind.FenceDevices },

@@ -20,12 +20,12 @@ internal abstract record FailoverSystem(string Name, string Title, int MachineCo
 
     /// <summary>
     /// The systems that are measured only on request: a virtual IP colocated with three processes, as ordinary and as exclusive resources,
-    /// and Pacemaker with the timeouts of the profile <c>lan</c>, on corosync and on Membership.
+    /// Pacemaker with the timeouts of the profile <c>lan</c>, on corosync and on Membership, and the import of keepalived's files.
     /// </summary>
     public static IReadOnlyList<FailoverSystem> OptionalSystems { get; } =
     [
         new MembershipSystem("lan", ResourceGroupKind.Ordinary), new MembershipSystem("lan", ResourceGroupKind.Exclusive),
-        new PacemakerSystem(IsTuned: true), new PacemakerOnMembershipSystem(),
+        new PacemakerSystem(IsTuned: true), new PacemakerOnMembershipSystem(), new ImportedKeepalivedSystem(),
     ];
 
     /// <summary>The files that the system requires, each with the Debian package that provides it.</summary>

@@ -36,7 +36,8 @@ internal sealed record KeepalivedSystem(bool IsFast)
     {
         ClusterSetupKind.ManyAddresses => this with { VirtualIpCount = FailureScenario.ManyVirtualIpsCount },
         ClusterSetupKind.AddressSet => this with { VirtualIpCount = FailureScenario.SetSize },
-        ClusterSetupKind.LargeAddressSet => this with { VirtualIpCount = FailureScenario.LargeSetSize },
+        ClusterSetupKind.LargeAddressSet or ClusterSetupKind.LargeAddressSetWithFailback =>
+            this with { VirtualIpCount = FailureScenario.LargeSetSize },
         ClusterSetupKind.WebServerOnEveryMachine => this with { WebServerRole = WebServerRole.OnEveryMachine },
         ClusterSetupKind.TwoNodeServeBoth => this,
         _ => base.ForSetup(setup),

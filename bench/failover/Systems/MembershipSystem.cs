@@ -19,7 +19,7 @@ internal enum ResourceGroupKind
 }
 
 /// <summary>Membership itself, with one of its timing profiles.</summary>
-internal sealed record MembershipSystem(string Timing, ResourceGroupKind Group = ResourceGroupKind.None)
+internal record MembershipSystem(string Timing, ResourceGroupKind Group = ResourceGroupKind.None)
     : FailoverSystem(
         $"membership-{Timing}{FormatNameSuffix(Group)}",
         $"Membership, profile {Timing}, majority of three machines{FormatTitleSuffix(Group)}", MachineCount: 3)
@@ -63,7 +63,7 @@ internal sealed record MembershipSystem(string Timing, ResourceGroupKind Group =
     /// <summary>The build to run, or null for the build of this clone.</summary>
     public BuildExecutables? Build { get; init; }
 
-    private BuildExecutables EffectiveBuild => Build ?? BuildExecutables.Current;
+    protected BuildExecutables EffectiveBuild => Build ?? BuildExecutables.Current;
 
     public override IReadOnlyList<(string File, string Package)> RequiredFiles => WebServerFiles;
 

@@ -26,10 +26,16 @@ internal sealed class VirtualIpMonitor : IDisposable
     /// <summary>Holds the repeated announcements of hundreds of addresses.</summary>
     private const int ArpBufferBytes = 8 << 20;
 
+    /// <summary>
+    /// Of more addresses than this, only <see cref="SampleSize"/> are probed, evenly spread from the first to the last. Otherwise a turn
+    /// would take longer than the outages that it measures.
+    /// </summary>
+    private const int ProbedMax = 200, SampleSize = 11;
+
     private static readonly TimeSpan ArpInterval = TimeSpan.FromMilliseconds(5);
 
     private readonly TimeSpan _pingInterval;
-    private readonly IReadOnlyList<IPAddress> _addresses;
+    private readonly IReadOnlyList<IPAddress> _addresses, _allAddresses;
     private readonly Socket _pingSocket, _pingReplySocket, _arpSocket;
     private readonly byte[] _proberMac;
     private readonly LinkLayerEndPoint _broadcast;
@@ -51,7 +57,10 @@ internal sealed class VirtualIpMonitor : IDisposable
         NetworkNamespace client, NetworkNamespace arpProber, string proberNic, IReadOnlyList<IPAddress> addresses, TimeSpan pingInterval)
     {
         _pingInterval = pingInterval;
-        _addresses = addresses;
+        _allAddresses = addresses;
+        _addresses = addresses.Count <= ProbedMax
+            ? addresses
+            : [.. Enumerable.Range(0, SampleSize).Select(index => addresses[index * (addresses.Count - 1) / (SampleSize - 1)])];
         _pingSocket = client.OpenSocket(SocketType.Raw, ProtocolType.Icmp);
         _pingReplySocket = client.OpenSocket(SocketType.Raw, LinkLayerEndPoint.ToProtocolType(Ipv4), AddressFamily.Packet);
         _arpSocket = arpProber.OpenSocket(SocketType.Raw, LinkLayerEndPoint.ToProtocolType(Arp), AddressFamily.Packet);
@@ -84,8 +93,8 @@ internal sealed class VirtualIpMonitor : IDisposable
         lock (_announcements)
         {
             var times = _announcements.Where(each => each.At >= since && each.Mac != previousOwnerMac).DistinctBy(each => each.Address)
-                .IntersectBy(_addresses, each => each.Address).Select(each => each.At).ToList();
-            return times.Count < _addresses.Count ? null : (times.Min(), times.Max());
+                .IntersectBy(_allAddresses, each => each.Address).Select(each => each.At).ToList();
+            return times.Count < _allAddresses.Count ? null : (times.Min(), times.Max());
         }
     }
 
