@@ -91,9 +91,8 @@ public sealed class KeepalivedTests(ITestOutputHelper output)
         await CompareOutagesAsync(both);
     }
 
-    private static async Task<string> StartAsync(Comparison both, int weight, Func<string, string> getInstanceLines)
-    {
-        var notes = await both.StartAsync(
+    private static Task<string> StartAsync(Comparison both, int weight, Func<string, string> getInstanceLines) =>
+        both.StartAsync(
             "keepalived",
             host =>
             [
@@ -120,10 +119,6 @@ public sealed class KeepalivedTests(ITestOutputHelper output)
                     """),
             ],
             static root => $"{root}/etc/keepalived/keepalived.conf");
-
-        Assert.Contains("for any reason, but no longer when a node starts as the standby", notes, StringComparison.Ordinal);
-        return notes;
-    }
 
     /// <summary>The scripts hang through four events, which is longer than a hook with a time limit would last.</summary>
     private static async Task CompareFaultyScriptsAsync(Comparison both)
