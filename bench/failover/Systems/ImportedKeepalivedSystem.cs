@@ -29,8 +29,12 @@ internal sealed record ImportedKeepalivedSystem : MembershipSystem
         ExternalCommand.Run("cp", "-a", $"{folder}/.", machine.DiskDirectory);
     }
 
+    /// <summary>The package has the keeper's directory in /run, so a host that boots has no runs to adopt.</summary>
+    public override string GetBootScript(FailoverTestBed bed, EmulatedMachine machine) =>
+        $"rm -rf '{machine.DiskDirectory}/state/keeper'\n{base.GetBootScript(bed, machine)}";
+
     public override bool IsSettled(FailoverTestBed bed, EmulatedMachine owner) => owner.HostNumber == 1 && base.IsSettled(bed, owner);
 
     /// <summary>Stops the daemon, as for keepalived. Its next start is then followed by a failback.</summary>
-    public override void MoveVirtualIp(FailoverTestBed bed, EmulatedMachine owner) => Stop(owner);
+    public override void MoveVirtualIp(FailoverTestBed bed, EmulatedMachine owner) => RunMbr(owner, "node stop --yes");
 }

@@ -194,6 +194,6 @@ internal record MembershipSystem(string Timing, ResourceGroupKind Group = Resour
     }
 
     /// <summary>Runs <c>mbr</c> on a machine and returns its output, which is empty if the daemon does not respond.</summary>
-    private string RunMbr(EmulatedMachine machine, string command) =>
+    protected string RunMbr(EmulatedMachine machine, string command) =>
         machine.RunShellCommand($"'{EffectiveBuild.CliPath}' {command} --socket '{machine.DiskDirectory}/api.sock'");
 }
