@@ -88,7 +88,7 @@ public sealed class ForeignRouterTests(ITestOutputHelper output) : RouterTest(ou
     [LegacyProductFact(Keepalived)]
     public async Task Master_with_the_same_priority_stays_the_master_until_it_disappears()
     {
-        PrepareNetwork(Resources);
+        PrepareNetwork(Resources, nodes: 2);
         StartKeepalived(CreateInstance(51, $"{Address}/24", priority: 200));
         await WaitForOwnerAsync(Foreign, other: 1);
 
@@ -102,7 +102,7 @@ public sealed class ForeignRouterTests(ITestOutputHelper output) : RouterTest(ou
     [LegacyProductFact(Keepalived)]
     public async Task Tie_between_two_masters_goes_to_the_greater_address()
     {
-        PrepareNetwork(Resources);
+        PrepareNetwork(Resources, nodes: 2);
         await StartNodesAsync();
         await WaitForStateAsync("web", ResourceState.Running);
 
