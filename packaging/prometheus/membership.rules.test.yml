@@ -134,7 +134,7 @@ tests:
           - exp_labels: { severity: warning, instance: n1 }
             exp_annotations:
               summary: "The resources section in the configuration file of n1 differs from the active configuration"
-              description: "A changed resources section takes effect only when all members have it. Copy the correct file to every node, then run `mbr config reload` on one node."
+              description: "A changed resources section takes effect only when all members have it. Run `mbr status`, which names the command that ends the difference."
               runbook_url: docs/reference/metrics.md#membershipresourcesdiffer
       - { eval_time: 1m15s, alertname: MembershipNoQuorum, exp_alerts: [] }
       - eval_time: 5m

@@ -133,7 +133,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The resources section in the configuration file of {{ $labels.instance }} differs from the active configuration"
-          description: "A changed resources section takes effect only when all members have it. Copy the correct file to every node, then run `mbr config reload` on one node."
+          description: "A changed resources section takes effect only when all members have it. Run `mbr status`, which names the command that ends the difference."
           runbook_url: docs/reference/metrics.md#membershipresourcesdiffer
       - alert: MembershipMachineSwitchedOff
         expr: max by (machine) (membership_fencing_switched_off) > 0

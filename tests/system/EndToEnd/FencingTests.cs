@@ -114,6 +114,7 @@ public sealed class FencingTests(ITestOutputHelper output)
 
         // The fence device of one of n3's two power supplies is unreachable, so n3 keeps running while it is isolated.
         await RunAsync(cluster, "n1", "mbr resource move db n3");
+        await Eventually.HoldsAsync("db has logged its start on n3", () => cluster.OwnerOf("db") == "n3");
         cluster.FenceDevices.SetBehavior(FencedCluster.SecondPduAddress, "dead");
         await AssertFailoverAsync(cluster, "db", "the second PDU was repaired", async machine =>
         {
