@@ -30,6 +30,9 @@ public enum ChangeError
 
     Refused,
 
+    /// <summary>The change would weaken the cluster, which its author has ruled out.</summary>
+    Weaker,
+
     /// <summary>Another change came first.</summary>
     Conflict,
 

@@ -9,6 +9,9 @@ namespace Membership.Changes;
 public sealed record ChangePreview(
     ApplyConfigurationResponse DryRun, IReadOnlyList<LineChange> Lines, SimulateResponse Simulation, ResourceTable Before)
 {
+    /// <summary>One clause for each way in which the cluster would survive fewer failures.</summary>
+    public IReadOnlyList<string> Weakenings { get; init; } = [];
+
     /// <summary>The predicted moves. The simulation does not know what the hosts lack, so the members' findings correct it.</summary>
     public IEnumerable<SupposedChange> Moves => Simulation.Changes.Select(move =>
         DryRun.Unstartable.TryGetValue(move.Name.Split('@')[0], out var reason)
@@ -33,6 +36,7 @@ public sealed record ChangePreview(
         .. DescribeMoves(),
         .. Simulation.ResourceNotes.Select(static note => $"predicted: {note}"),
         .. DryRun.QuorumAfter is "" ? [] : (string[])[$"quorum now: {DryRun.QuorumBefore}", $"quorum afterwards: {DryRun.QuorumAfter}"],
+        .. Weakenings.Select(static weakening => $"weaker: {weakening}"),
         .. DryRun.AbsentNodes.Select(static name => $"absent: {name} cannot check this change now"),
         .. DryRun.RestartSettings.Select(static setting => $"restart needed: {setting} takes effect when the daemon restarts"),
     ];

@@ -16,13 +16,16 @@ public sealed class ChangeWorkflow(ConfigurationClient client, ConfigurationChan
     public async Task<ChangePreview> PreviewAsync(CancellationToken cancellationToken)
     {
         var dryRun = await ApplyAsync(isDryRun: true, cancellationToken);
+        var weakenings = Redundancy.ListWeakenings(dryRun.PreviousFile.ToByteArray(), change.File.ToByteArray(), dryRun.AbsentNodes);
+        if (change.MustNotWeaken && weakenings.Count > 0) throw new ChangeException(ChangeError.Weaker, string.Join("; ", weakenings));
         var table = await client.Daemon.Resources.ListAsync(cancellationToken);
         new NodeEvacuation(client, dryRun.LeavingNodes).ThrowIfHeld(table);
         var simulation = dryRun.Unchanged ? new SimulateResponse() : await SimulateAsync(dryRun, cancellationToken);
         var before = TextFileDecoder.Decode(dryRun.PreviousFile.ToByteArray());
         var after = TextFileDecoder.Decode(change.File.ToByteArray());
         if (SecretRedactor.ReplacesSecret(before, after)) dryRun.Warnings.Add("A value that is hidden in the changed lines changes too.");
-        return new ChangePreview(dryRun, RedactedDiff.Compare(before, after), simulation, table);
+        dryRun.Warnings.Add(change.Warnings);
+        return new ChangePreview(dryRun, RedactedDiff.Compare(before, after), simulation, table) { Weakenings = weakenings };
     }
 
     /// <summary>Moves the resources off the members that the change removes, and commits it.</summary>

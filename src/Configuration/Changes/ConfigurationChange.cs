@@ -23,6 +23,9 @@ public sealed record ConfigurationChange(ByteString File, ulong BaseVersion)
     /// <summary>The content of secret files. The daemon takes any other from its configuration directory.</summary>
     public IReadOnlyDictionary<string, byte[]> Secrets { get; init; } = new Dictionary<string, byte[]>();
 
+    /// <summary>Findings about the change's files, which the preview shows.</summary>
+    public IReadOnlyList<string> Warnings { get; init; } = [];
+
     /// <summary>The resource that the operator has named. The wait covers it even if no start or stop is predicted.</summary>
     public string? NamedResource { get; init; }
 
@@ -34,6 +37,9 @@ public sealed record ConfigurationChange(ByteString File, ulong BaseVersion)
 
     /// <summary>Commits the change even if it leaves a running resource no node.</summary>
     public bool IsForced { get; init; }
+
+    /// <summary>The preview refuses the change if it has <see cref="ChangePreview.Weakenings"/>.</summary>
+    public bool MustNotWeaken { get; init; }
 
     /// <summary>Returns true for <see cref="NamedResource"/> and for its copies.</summary>
     public bool Names(V1.ResourceStatus resource) => resource.Name == NamedResource || resource.CopyOf == NamedResource;

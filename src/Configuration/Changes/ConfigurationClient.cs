@@ -65,10 +65,18 @@ public class ConfigurationClient(MembershipClient daemon, TimeSpan timeout, Time
         ThrowIfEdited(
             state,
             path => path != state.File && settings?.Any(each => each.Contains(Path.GetFileName(path), StringComparison.Ordinal)) != false);
+        var text = await ReadInstalledTextAsync(state, cancellationToken);
+        return new EditBase(state.File, state.InstalledVersion, text, state.HighestNodeId);
+    }
+
+    /// <summary>Returns the text of the installed file.</summary>
+    /// <param name="state">A state that was read with its files.</param>
+    public static async Task<string> ReadInstalledTextAsync(ManagedConfiguration state, CancellationToken cancellationToken)
+    {
         try
         {
             var content = state.FileContent.IsEmpty ? await File.ReadAllBytesAsync(state.File, cancellationToken) : [.. state.FileContent];
-            return new EditBase(state.File, state.InstalledVersion, TextFileDecoder.Decode(content), state.HighestNodeId);
+            return TextFileDecoder.Decode(content);
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException)
         {

@@ -51,7 +51,9 @@ public sealed record ResourceOutcome(
                 && (IsLeaving(each) || !ResourceDescriptor.Named(each.Type).RunsInClient)).ToList();
             var pending = awaited.FindAll(each => !table.Quorate || IsLeaving(each) || IsRestartDue(each) || IsSettling(each)
                 || !ResourceConvergence.IsSettled(each) || (mayRecover && !ResourceConvergence.HasReachedTarget(each)));
-            var isReached = awaited.Except(pending).ToLookup(ResourceConvergence.HasReachedTarget);
+
+            // The cluster does nothing to a resource on hold, so its state says nothing about the change.
+            var isReached = awaited.Except(pending).ToLookup(static each => each.Held || ResourceConvergence.HasReachedTarget(each));
             var outcome = new ResourceOutcome(table, [.. isReached[true]], [.. isReached[false]], pending);
             observe(outcome);
             return outcome;

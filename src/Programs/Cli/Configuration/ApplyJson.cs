@@ -24,14 +24,14 @@ internal sealed record ApplyJson(
 internal record ChangePreviewJson(
     IEnumerable<LineChangeJson> Lines, IEnumerable<string> ChangedSecrets, IEnumerable<PredictedMoveJson> Moves,
     IEnumerable<string> AbsentNodes, IEnumerable<string> RestartSettings, IEnumerable<string> Warnings, IEnumerable<string> Kept,
-    string QuorumBefore, string QuorumAfter)
+    string QuorumBefore, string QuorumAfter, IEnumerable<string> Weakenings)
 {
     public static ChangePreviewJson From(ChangePreview preview) => new(
         preview.Lines.Select(LineChangeJson.From), preview.DryRun.ChangedSecrets,
         preview.Moves.Select(move => new PredictedMoveJson(
             move.Name, preview.GetNodeName(move.From), preview.GetNodeName(move.To), move.Reason, move.NeedsOperator)),
         preview.DryRun.AbsentNodes, preview.DryRun.RestartSettings, preview.DryRun.Warnings, preview.Simulation.ResourceNotes,
-        preview.DryRun.QuorumBefore, preview.DryRun.QuorumAfter);
+        preview.DryRun.QuorumBefore, preview.DryRun.QuorumAfter, preview.Weakenings);
 }
 
 /// <summary>A line that an edit adds (<c>new</c>) or removes (<c>old</c>).</summary>

@@ -7,6 +7,8 @@ internal sealed record ApplyOptions(bool IsConfirmed, bool IsDryRun, bool MayOve
 {
     public static readonly TimeSpan DefaultWait = TimeSpan.FromMinutes(2);
 
+    public bool MustNotWeaken { get; init; }
+
     /// <summary>Adds these options and those of the daemon connection to a command, and sets its handler.</summary>
     public static Command AddTo(
         Command command, CliHost host, Func<CommandContext, ApplyOptions, ParseResult, CancellationToken, Task> action)
@@ -18,13 +20,17 @@ internal sealed record ApplyOptions(bool IsConfirmed, bool IsDryRun, bool MayOve
             Description = "Replace configuration files that were edited by hand. Each node keeps a copy of its edited file.",
         };
         var force = new Option<bool>("--force") { Description = "Apply the change even if a running resource could not start again." };
+        var refuseWeaker = new Option<bool>("--refuse-weaker")
+        {
+            Description = "Refuse the change if quorum would survive fewer failures, or a node could no longer be fenced.",
+        };
         var wait = new Option<string>("--wait")
         {
             Description = "How long to wait for the change to take effect (0: do not wait).",
             HelpName = "DURATION",
             DefaultValueFactory = static _ => "2m",
         };
-        foreach (var option in (Option[])[yes, dryRun, overwrite, wait]) command.Options.Add(option);
+        foreach (var option in (Option[])[yes, dryRun, overwrite, refuseWeaker, wait]) command.Options.Add(option);
         var hasForce = command.Options.All(option => option.Name != force.Name);   // cluster leave has its own
         if (hasForce) command.Options.Add(force);
         return command.WithDaemon(host, async (context, parse, cancellationToken) =>
@@ -32,7 +38,7 @@ internal sealed record ApplyOptions(bool IsConfirmed, bool IsDryRun, bool MayOve
             var limit = OptionValues.ParseDuration(parse, wait, TimeSpan.Zero, CommonOptions.TimeoutMax);
             var options = new ApplyOptions(
                 parse.GetValue(yes), parse.GetValue(dryRun), parse.GetValue(overwrite), hasForce && parse.GetValue(force), limit);
-            await action(context, options, parse, cancellationToken);
+            await action(context, options with { MustNotWeaken = parse.GetValue(refuseWeaker) }, parse, cancellationToken);
             return ExitCode.Ok;
         });
     }

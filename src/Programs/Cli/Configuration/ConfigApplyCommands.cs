@@ -1,5 +1,4 @@
 using System.CommandLine;
-using Google.Protobuf;
 using Membership.Changes;
 
 namespace Membership.Cli.Configuration;
@@ -12,7 +11,7 @@ internal static class ConfigApplyCommands
     {
         var file = new Argument<string?>("FILE")
         {
-            Description = "The new configuration (default: this node's own file).",
+            Description = "The new configuration (default: this node's own file). The secret files beside it replace the installed ones.",
             Arity = ArgumentArity.ZeroOrOne,
         };
         var baseVersion = new Option<ulong?>("--base")
@@ -24,10 +23,11 @@ internal static class ConfigApplyCommands
         {
             Description = "Only make this node start from its own files, for a cluster that has lost its network or its quorum.",
         };
+        var keepWitness = new Option<bool>("--keep-witness") { Description = "If FILE has no witness, add the cluster's present one." };
         var command = new Command(
             "apply",
             "Install a configuration file and its secret files on all nodes of a managed cluster. "
-            + "Shows the changed lines and the predicted moves, and asks first.") { file, baseVersion, local };
+            + "Shows the changed lines and the predicted moves, and asks first.") { file, baseVersion, local, keepWitness };
         var files = new NodeFileOptions(command);
         return ApplyOptions.AddTo(command, host, async (context, options, parse, cancellationToken) =>
         {
@@ -44,10 +44,13 @@ internal static class ConfigApplyCommands
             await using var client = await ManagedConfigurationClient.ConnectAsync(context, cancellationToken);
             var state = await client.GetInstalledStateAsync(cancellationToken);
             var path = parse.GetValue(file) ?? state.File;
-            var content = ByteString.CopyFrom(AtomicallyEditedFile.ReadContent(path));
+            var draft = new DraftFile(path, AtomicallyEditedFile.ReadContent(path));
             if (!options.MayOverwrite)
-                ConfigurationClient.ThrowIfEdited(state, edited => edited != state.File || DurableFile.HasContent(edited, content.Span));
-            var change = new ConfigurationChange(content, parse.GetValue(baseVersion) ?? state.InstalledVersion);
+                ConfigurationClient.ThrowIfEdited(state, edited => edited != state.File || DurableFile.HasContent(edited, draft.Content));
+            if (parse.GetValue(keepWitness))
+                draft = draft.WithWitnessOf(state.File, await ConfigurationClient.ReadInstalledTextAsync(state, cancellationToken));
+            var change = await draft.CreateChangeAsync(client, state, options.MayOverwrite, cancellationToken);
+            change = change with { BaseVersion = parse.GetValue(baseVersion) ?? change.BaseVersion };
             await new ApplyWorkflow(client, options, change).RunAsync(cancellationToken);
         });
     }

@@ -37,6 +37,7 @@ internal static class ChangeErrors
         ChangeError.PendingEdit => ErrorCatalogue.FileEditedByHand,
         ChangeError.Invalid => ErrorCatalogue.ProposedConfigurationInvalid,
         ChangeError.Refused => ErrorCatalogue.ConfigurationRefused,
+        ChangeError.Weaker => ErrorCatalogue.ChangeWeakensCluster,
         ChangeError.Conflict => ErrorCatalogue.ConfigurationConflict,
         ChangeError.OutcomeUnknown => ErrorCatalogue.ApplyOutcomeUnknown,
         ChangeError.NotActive => ErrorCatalogue.ApplyTimedOut,

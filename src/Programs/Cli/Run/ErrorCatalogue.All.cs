@@ -22,7 +22,7 @@ internal static partial class ErrorCatalogue
         DaemonExecutableMissing, DaemonExecutableFailed,
         MessageOrderViolated, BenchmarkMeasuredNothing,
         NotManaged, LocalRootRequired, ProposedConfigurationInvalid, ConfigurationRefused, ConfigurationConflict, ApplyOutcomeUnknown,
-        ApplyTimedOut, NoSuchVersion, FileEditedByHand, ChangeNotConfirmed, EditorFailed, RotationStopped,
+        ApplyTimedOut, NoSuchVersion, FileEditedByHand, ChangeNotConfirmed, EditorFailed, RotationStopped, ChangeWeakensCluster,
         MalformedToken, InvitationUnreachable, WrongInvitation, TokenRejected, JoinFailed, InvitationExpired, CannotListenForJoin,
         HostInUse, SetupFailed, LoginDisabled, PageNotServed, CannotServePage, PageServerFailed,
         NoSuchCheckpoint, CheckpointConflict, CheckpointFenced, CheckpointsFull, CheckpointsUnavailable, CheckpointOutcomeUnknown,

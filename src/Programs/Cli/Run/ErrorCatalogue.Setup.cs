@@ -8,6 +8,11 @@ internal static partial class ErrorCatalogue
         "each step needs every node; the nodes keep communicating wherever the rotation has stopped",
         "remove the obstacle named above, then repeat mbr key rotate");
 
+    public static readonly ErrorEntry ChangeWeakensCluster = new("MB1849", ExitCode.BadData,
+        "nothing was changed: {detail}",
+        "the change would weaken the cluster, which --refuse-weaker rules out",
+        "correct the change, or leave out --refuse-weaker if you intend this");
+
     public static readonly ErrorEntry MalformedToken = new("MB1851", ExitCode.Usage,
         "the token is incomplete or damaged",
         "a token is one long word that begins with mbr1_, and a part of it was lost in copying",

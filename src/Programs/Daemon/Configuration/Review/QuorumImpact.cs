@@ -52,9 +52,7 @@ internal static class QuorumImpact
     {
         var voters = configuration.Nodes.Where(static node => !node.IsNonVotingMember).ToList();
         var full = QuorumRule.DecideWithAllPresent(configuration.CreateQuorumOptions(voters[0].Id));
-        var votes = voters.Where(node => running.Contains(node.Id)).Select(static node => node.Votes).OrderDescending().ToList();
-        var failures = Enumerable.Range(1, Math.Max(votes.Count - 1, 0)).Count(
-            lost => votes.Skip(lost).Aggregate(configuration.Quorum.Witness?.Votes ?? 0, static (sum, each) => sum + each) >= full.Needed);
+        var failures = Redundancy.CountToleratedFailures(configuration, node => running.Contains(node.Id));
         return string.Create(
             CultureInfo.InvariantCulture,
             $"needs {full.Needed} of {full.Expected} votes, and survives {Plural.Format(failures, "node failure")}");
