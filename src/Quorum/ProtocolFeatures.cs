@@ -148,4 +148,10 @@ public static class ProtocolFeatures
 
     /// <summary>A group message can announce that the members will answer it, and the token then waits for them.</summary>
     public const uint Questions = ProtocolVersions.V7;
+
+    /// <summary>The new health check of a running resource is tried on its owner, and takes effect only when it has passed.</summary>
+    public const uint CheckTrials = ProtocolVersions.V7;
+
+    /// <summary>A node that lacks a resource's secret file is not ready for it.</summary>
+    public const uint MissingSecrets = ProtocolVersions.V7;
 }

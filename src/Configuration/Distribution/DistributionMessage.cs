@@ -28,7 +28,11 @@ public enum TransferPurpose : byte
 /// <summary>What a member has found out about a proposed bundle that it does not refuse.</summary>
 /// <param name="NotReady">The new and changed resources that could not start on the member.</param>
 /// <param name="HasOtherFiles">A file in the member's configuration directory is missing or differs from the bundle.</param>
-public sealed record BundleFindings(IReadOnlyList<NotReadyResource> NotReady, bool HasOtherFiles);
+public sealed record BundleFindings(IReadOnlyList<NotReadyResource> NotReady, bool HasOtherFiles)
+{
+    /// <summary>The new health checks that did not pass. Must be empty without <see cref="ProtocolFeatures.CheckTrials"/>.</summary>
+    public IReadOnlyList<FailedTrial> FailedChecks { get; init; } = [];
+}
 
 /// <summary>A message about one bundle or one change of keys. It is valid only on the ring on which it was sent.</summary>
 /// <remarks>
@@ -64,7 +68,7 @@ public abstract record DistributionMessage
             MessageKind.Chunk when (TransferPurpose)reader.ReadByte() is var purpose && Enum.IsDefined(purpose) =>
                 new Chunk(digest, purpose, reader.ReadUInt32(), reader.ReadBoolean(), reader.ReadBlob().ToArray()),
             MessageKind.Answer => new Answer(digest, reader.ReadString()),
-            MessageKind.Findings => new Findings(digest, new BundleFindings(ReadNotReady(ref reader), reader.ReadBoolean())),
+            MessageKind.Findings => new Findings(digest, ReadFindings(ref reader)),
             MessageKind.Progress => new Progress(digest, reader.ReadBoolean(), reader.ReadBoolean(), reader.ReadString()),
             MessageKind.KeyStep when (KeyPhase)reader.ReadByte() is var phase && Enum.IsDefined(phase) =>
                 new KeyStep(digest, phase, reader.ReadByte(), reader.ReadBlob().ToArray(), ReadEnvelopes(ref reader)),
@@ -121,6 +125,11 @@ public abstract record DistributionMessage
         }
 
         writer.WriteBoolean(findings.HasOtherFiles);
+        foreach (var (name, reason) in findings.FailedChecks)
+        {
+            writer.WriteString(name);
+            writer.WriteString(reason);
+        }
     }
 
     private static void Write(StateWriter writer, KeyStep step)
@@ -145,6 +154,15 @@ public abstract record DistributionMessage
         writer.WriteBlob(answer.Inventory.Ids);
         writer.WriteBlob(answer.Inventory.ActiveIds);
         writer.WriteBlob(answer.Inventory.PublicKey);
+    }
+
+    /// <summary>The failed checks have no count, so that findings without any have the format of protocol version 6.</summary>
+    private static BundleFindings ReadFindings(ref StateReader reader)
+    {
+        var findings = new BundleFindings(ReadNotReady(ref reader), reader.ReadBoolean());
+        List<FailedTrial> failed = [];
+        while (reader is { IsComplete: false, HasFailed: false }) failed.Add(new FailedTrial(reader.ReadString(), reader.ReadString()));
+        return findings with { FailedChecks = failed };
     }
 
     /// <summary>A cause that only a later release knows is left out, so the resource counts as ready.</summary>

@@ -12,7 +12,7 @@ namespace Membership.Keeper;
 /// <summary>Accepts connections from the daemon and dispatches its commands. Resources keep running when the daemon disconnects.</summary>
 internal sealed class DaemonCommandServer(
     Socket listener, HeldResources resources, ProbeRunner probes, FenceExecutor fencing, PrerequisiteChecker prerequisites, KeeperLog log,
-    AlertCommandRunner alerts, TimeProvider time)
+    AlertCommandRunner alerts, SettingsTrials trials, TimeProvider time)
 {
     /// <summary>The maximum number of events queued for a daemon that is not reading. On overflow its connection is closed.</summary>
     private const int QueuedEventsMax = 4096;
@@ -121,6 +121,8 @@ internal sealed class DaemonCommandServer(
             else if (command is KeeperCommand.AddReadinessTarget target) readiness.AddTarget(target);
             else if (command is KeeperCommand.WatchReadiness) await readiness.WatchAddedTargetsAsync();
             else if (command is KeeperCommand.CheckReadiness) await readiness.CheckAddedTargetsAsync();
+            else if (command is KeeperCommand.TryChecks checks) trials.HandleAsync(checks, events).LogOnFailure("trying health checks");
+            else if (command is KeeperCommand.TryMountPoints mounts) trials.HandleAsync(mounts, events).LogOnFailure("trying mount points");
             else resources.HandleCommands([command], events);
         }
     }

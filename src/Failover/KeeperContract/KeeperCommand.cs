@@ -22,6 +22,8 @@ namespace Membership.KeeperContract;
 [JsonDerivedType(typeof(AddReadinessTarget), "readiness-target")]
 [JsonDerivedType(typeof(WatchReadiness), "watch-readiness")]
 [JsonDerivedType(typeof(CheckReadiness), "check-readiness")]
+[JsonDerivedType(typeof(TryChecks), "try-checks")]
+[JsonDerivedType(typeof(TryMountPoints), "try-mount-points")]
 [JsonDerivedType(typeof(Ping), "ping")]
 [JsonDerivedType(typeof(Announce), "announce")]
 [JsonDerivedType(typeof(Probe), "probe")]
@@ -231,6 +233,10 @@ public abstract record KeeperCommand
         /// <summary>The mount points without which systemd must not start the resource's unit, or null if there are none.</summary>
         [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
         public IReadOnlyList<string>? MountPoints { get; init; }
+
+        /// <summary>The absolute paths of the secret files that must exist before anything starts, or null if there are none.</summary>
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+        public IReadOnlyList<string>? SecretFiles { get; init; }
     }
 
     /// <summary>
@@ -244,6 +250,16 @@ public abstract record KeeperCommand
     /// answered by <see cref="KeeperEvent.Readiness"/>.
     /// </summary>
     public sealed record CheckReadiness : KeeperCommand;
+
+    /// <summary>
+    /// Runs the health check in the settings of each target once, with no effect on any run. Needs no <see cref="Hello"/>, and is answered
+    /// by <see cref="KeeperEvent.Tried"/>.
+    /// </summary>
+    /// <param name="LimitMs">Replaces any longer timeout of a check.</param>
+    public sealed record TryChecks(IReadOnlyList<AddScanTarget> Targets, int LimitMs) : KeeperCommand;
+
+    /// <summary>Finds the mount points that a start would refuse. Otherwise like <see cref="TryChecks"/>.</summary>
+    public sealed record TryMountPoints(IReadOnlyList<AddScanTarget> Targets) : KeeperCommand;
 
     /// <summary>
     /// Asks for <see cref="KeeperEvent.Pong"/>, which shows that the keeper is not frozen.

@@ -18,6 +18,7 @@ namespace Membership.KeeperContract;
 [JsonDerivedType(typeof(ScanResult), "seen")]
 [JsonDerivedType(typeof(Readiness), "readiness")]
 [JsonDerivedType(typeof(UnmanagedStopEnded), "unmanaged-stop-ended")]
+[JsonDerivedType(typeof(Tried), "tried")]
 [JsonDerivedType(typeof(Pong), "pong")]
 [JsonDerivedType(typeof(Troubled), "troubled")]
 [JsonDerivedType(typeof(TimeLeft), "time-left")]
@@ -155,6 +156,9 @@ public abstract record KeeperEvent
     /// <summary>The response to <see cref="KeeperCommand.StopUnmanaged"/>. Only a later scan proves that the copy is gone.</summary>
     /// <param name="Error">Why the stop has failed, or null.</param>
     public sealed record UnmanagedStopEnded(string Name, string? Error) : KeeperEvent;
+
+    /// <summary>The response to <see cref="KeeperCommand.TryChecks"/> and <see cref="KeeperCommand.TryMountPoints"/>.</summary>
+    public sealed record Tried(IReadOnlyList<FailedTrial> Failures) : KeeperEvent;
 
     /// <summary>The response to <see cref="KeeperCommand.Ping"/>.</summary>
     public sealed record Pong : KeeperEvent;

@@ -23,6 +23,7 @@ internal static class KeeperMessageValidator
         KeeperEvent.Inventory holding => holding.Resources.All(static each => Enum.IsDefined(each.State) && IsValid(each.Policy)),
         KeeperCommand.StopUnmanaged stop => stop.StopTimeoutMs is >= 0 and <= int.MaxValue,
         KeeperCommand.SetHookCondition hook => Enum.IsDefined(hook.Condition),
+        KeeperCommand.TryChecks trial => trial.LimitMs > 0,
         KeeperCommand.Alert alert => alert is { Command.Count: > 0, TimeoutMs: > 0 },
         KeeperCommand.SetExpiryPolicy set => IsValid(set.Policy),
         KeeperEvent.ExpiryPolicySet set => IsValid(set.Policy),

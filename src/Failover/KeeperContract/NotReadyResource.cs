@@ -58,4 +58,8 @@ public enum NotReadyCause : byte
     /// <summary>Reported only for a proposed resource, for the same reason. An active one has <see cref="ProgramMissing"/>.</summary>
     [JsonStringEnumMemberName("health-command-missing")]
     HealthCommandMissing = 14,
+
+    /// <summary>Reported only for <see cref="KeeperCommand.AddReadinessTarget.SecretFiles"/>, which older daemons do not send.</summary>
+    [JsonStringEnumMemberName("secret-missing")]
+    SecretMissing = 15,
 }

@@ -584,10 +584,13 @@ public sealed class FailoverNode : IInlineReplicatedTable
     /// <summary>Returns the keeper's missing prerequisites, and the resources whose probe fails for another reason.</summary>
     private NotReadyResource[] ListNotReady() =>
     [
-        .. _keeperReadiness.UnionBy(
+        .. _keeperReadiness.Where(CanBeReplicated).UnionBy(
             _prober.ListInconclusive().Select(static name => new NotReadyResource(name, NotReadyCause.ProbeFails)),
             static each => each.Name),
     ];
+
+    private bool CanBeReplicated(NotReadyResource resource) =>
+        resource.Cause != NotReadyCause.SecretMissing || _context.ProtocolVersion >= ProtocolFeatures.MissingSecrets;
 
     /// <summary>Outside a primary view only the latest result is kept, or a flapping probe would fill the queue of operations.</summary>
     private void ReportConnectivity(IFailoverEffects effects)

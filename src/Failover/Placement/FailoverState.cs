@@ -108,6 +108,9 @@ public sealed record ResourceStatus(
     /// <summary>The node on which a hold keeps the resource and what it depends on; null if there is none.</summary>
     public NodeId? HeldOn { get; init; }
 
+    /// <summary>The earlier settings whose health check stays in effect until the configured one has passed; otherwise null.</summary>
+    public string? ProvenSettings { get; init; }
+
     /// <summary>The resource on hold that stands on this one and so keeps it from stopping; null if there is none.</summary>
     public string? PinnedBy { get; init; }
 

@@ -34,6 +34,9 @@ internal readonly record struct InstanceView(string Name, ResourceSpec Spec, ulo
     /// <summary>The instance is a follower that has not run for one check interval yet.</summary>
     public bool IsUnproven { get; init; }
 
+    /// <inheritdoc cref="ResourceStatus.ProvenSettings"/>
+    public string? ProvenSettings { get; init; }
+
     /// <summary>The claims that the table has from a keeper: for the node's grant if there is one, or else for the next grant.</summary>
     public IReadOnlyList<ResourceClaim>? ResolvedClaims { get; init; }
 
@@ -45,6 +48,11 @@ internal readonly record struct InstanceView(string Name, ResourceSpec Spec, ulo
     /// During a hold the doubt outlasts every probe.
     /// </summary>
     public LogPosition? ProbeWantedFrom { get; init; }
+
+    /// <summary>Returns the instance with the health check that is in effect, for the keeper.</summary>
+    public InstanceView WithCheckInEffect() => ProvenSettings is { } proven
+        ? this with { Spec = Spec with { Settings = HealthCheckChange.WithCheckOf(Spec.Capabilities, Spec.Settings, proven) } }
+        : this;
 }
 
 /// <summary>A node's grant for one instance, as its keeper must carry it out.</summary>

@@ -76,6 +76,10 @@ public abstract partial record Operation
                 writer.WriteBoolean(left.IsStop);
                 writer.WriteUInt32(left.Milliseconds);
                 break;
+            case CheckPassed passed:
+                WriteHeader(writer, 95, passed.Name);
+                writer.WriteString(passed.Settings);
+                break;
             default: return false;
         }
 
@@ -175,6 +179,7 @@ public abstract partial record Operation
             92 => new VoteLeaving(),
             93 => ReadTroubled(ref reader) with { AwaitsPackageUpgrade = true },
             94 => new TimeLeft(reader.ReadString(), reader.ReadUInt64(), reader.ReadBoolean(), reader.ReadUInt32()),
+            95 => new CheckPassed(reader.ReadString(), reader.ReadString()),
             BatchKind => ReadBatch(ref reader),
             var kind when kind >= CopyOperationCodec.FirstKind => CopyOperationCodec.Read(kind, ref reader),
             var kind when kind >= ActivityOperationCodec.FirstKind => ActivityOperationCodec.Read(kind, ref reader),

@@ -220,6 +220,13 @@ public abstract partial record Operation
     /// <summary>A new follower has run for one check interval.</summary>
     public sealed record StayedUp(string Name, ulong StartNumber) : Operation;
 
+    /// <summary>The health check in these settings has passed on the sender's host, which runs the instance.</summary>
+    public sealed record CheckPassed(string Name, string Settings) : Operation
+    {
+        /// <summary>Leaves out the settings, which may have passwords.</summary>
+        public override string ToString() => $"{nameof(CheckPassed)} {{ Name = {Name} }}";
+    }
+
     /// <summary>The result of a probe on the sender's host.</summary>
     /// <param name="BeganAt">The sender's log position when the probe began; the default value if it was in no primary view.</param>
     /// <param name="Inactive">The instances that the probe found not running.</param>

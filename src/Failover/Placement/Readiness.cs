@@ -56,6 +56,7 @@ public readonly record struct NotReadyNode(NodeId Node, NotReadyCause Cause)
         NotReadyCause.StateUnwritable => (ReasonCodes.StateUnwritable, "the keeper's directory is full or read-only"),
         NotReadyCause.ProbeFails => (ReasonCodes.ProbeFails, "its probe cannot tell whether it is running"),
         NotReadyCause.AccountMissing => (ReasonCodes.AccountMissing, "its user or group does not exist"),
+        NotReadyCause.SecretMissing => (ReasonCodes.SecretMissing, "one of its secret files is missing"),
         _ => throw new UnreachableException($"cause {Cause}"),
     };
 }

@@ -111,6 +111,7 @@ public static class ReasonCodes
     public const string StateUnwritable = "state-unwritable";
     public const string ProbeFails = "probe-fails";
     public const string AccountMissing = "account-missing";
+    public const string SecretMissing = "secret-missing";
 
     // Why this node cannot report on an instance, or another node cannot run it. The daemon sets these.
     public const string NoQuorum = "no-quorum";

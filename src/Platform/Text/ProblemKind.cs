@@ -114,6 +114,12 @@ public sealed record ProblemKind(string Name, IReadOnlyList<ProblemSeverity> Lev
         + "its timeout, so that the service is no longer monitored.",
         "Read the service's log, or lower `fall` in its check. If a check hangs, look for a hung disk or file system.");
 
+    public static readonly ProblemKind NewCheckFails = Define("resource-new-check-fails", [Warning],
+        "the new health check of {0} fails[ on {1}]",
+        "A running service has got [a new health check](health-checks.md#changing-a-check), which has never passed. The previous check, "
+        + "if there was one, stays in effect.",
+        "Correct the check, or return to the previous one with `mbr config rollback`.");
+
     public static readonly ProblemKind WeightedProbesFail = Define("resource-weighted-probes", [Warning, Note],
         "probes of {0} fail[ on {1}]",
         "Probes of a running service that are not `required` fail on a node. This is a warning if all of them fail on the node "

@@ -22,6 +22,7 @@ using Membership.Daemon.State;
 using Membership.Daemon.Streams;
 using Membership.Daemon.Streams.FastPath;
 using Membership.Daemon.Telemetry;
+using Membership.Daemon.Trials;
 using Membership.Daemon.Views;
 using Membership.Daemon.Web;
 using Membership.Daemon.WhatIf;
@@ -70,13 +71,14 @@ internal sealed class DaemonModules
         parts.Access.AccessControl.Logins.ShareThrough(parts.Reports);
         parts.Reports.Exchanged += logins.SaveIfChanged;
         var disk = DiskProbe.Create(node.StateDirectory, node.Counters.RecordDiskError);
-        var problems = CreateProblemMonitor(reload, disk);
+        var operations = new ResourceOperationSubmitter(RingHost, records.Resources, records.Operations, TimeProvider.System);
+        var checkTrials = new CheckTrialLoop(node, records.Resources, operations, CreateTrialClient(), TimeProvider.System);
+        var problems = CreateProblemMonitor(reload, disk, checkTrials);
         _membership = CreateMembershipApi(problems, slowClients, leaving);
         var checkpoints = new CheckpointApi(RingHost, node.QuorumFormatter, parts.Access.AccessControl, TimeProvider.System);
         var replicaFile = new WatchedReplicasFile(node.StateDirectory, WarnOfStateDirectory);
         var replicas = new ReplicaExitMonitor(Self.Id, checkpoints.RequestAsync, replicaFile, Logger, TimeProvider.System);
         _groups = CreateGroupApi(slowClients, fastPath, replicas, leaving);
-        var operations = new ResourceOperationSubmitter(RingHost, records.Resources, records.Operations, TimeProvider.System);
         var stopGuards = new StopGuards(TimeProvider.System);
         var whatIf = new WhatIfApi(node, records.Resources) { GetConfigurationState = Driver.Inspect };
         var history = new HistoryModule(parts.HistoryRecorder, parts.HistoryFile, ReadDecisionLogAsync);
@@ -94,6 +96,7 @@ internal sealed class DaemonModules
                 node, records.Resources, operations, () => keeper.Link.Consumers, () => Driver.Offered, CreateOutputSource()),
             parts.Messages.CreateModule(RingHost),
             new FencingModule(node, records.Resources, keeper.Fencing, operations),
+            checkTrials,
             checkpoints,
             replicas,
             _membership,
@@ -199,15 +202,16 @@ internal sealed class DaemonModules
     {
         var (node, source, queue) = (_parts.DaemonContext, Driver.Files, _parts.RingRecords.Distribution);
         var review = new BundleReview(node, source.Directory, reload, store);
-        var applier = new ConfigurationApplier(node, source, queue, store, review, edits, reload);
+        var trials = new ProposalTrials(node, _parts.RingRecords.Resources, CreateTrialClient());
+        var applier = new ConfigurationApplier(node, source, queue, store, review, edits, trials, reload);
         return
         [
-            new DistributionWorker(node, source, queue, store, review, edits, CreateConfigurationInstaller(), reload),
+            new DistributionWorker(node, source, queue, store, review, edits, trials, CreateConfigurationInstaller(), reload),
             new ConfigurationApi(node, source, store, review, edits, applier, keys, reload, _parts.Access.AccessControl),
         ];
     }
 
-    private ProblemMonitor CreateProblemMonitor(ConfigurationReloader reload, DiskProbe disk)
+    private ProblemMonitor CreateProblemMonitor(ConfigurationReloader reload, DiskProbe disk, CheckTrialLoop checkTrials)
     {
         var (node, records) = (_parts.DaemonContext, _parts.RingRecords);
         var ring = new RingSnapshotSource<RingSnapshot>(
@@ -222,7 +226,12 @@ internal sealed class DaemonModules
             Driver, ring, records.QuorumStates, records.Resources, _parts.Keeper.Status, _parts.Keeper.Fencing,
             SampleProcess, inspector, node.QuorumFormatter, _parts.Problems, _parts.Reports, reload,
             _parts.CommandLine.AllowFaultInjection)
-        { Disk = disk, NextStart = new NextStartInspector(Self, reload), GetUnappliedChanges = () => _parts.BridgeTie.UnappliedChanges };
+        {
+            Disk = disk,
+            CheckTrials = checkTrials,
+            NextStart = new NextStartInspector(Self, reload),
+            GetUnappliedChanges = () => _parts.BridgeTie.UnappliedChanges,
+        };
         return new ProblemMonitor(
             RingHost, _parts.Problems, _parts.Reports, facts.CollectAsync, TimeProvider.System, facts.GetLocalStateHash)
         {
@@ -252,6 +261,8 @@ internal sealed class DaemonModules
             if (!_parts.Keeper.Lease.HasPage) launcher?.StartIfNeeded();   // otherwise the session launches it
         }
     }
+
+    private KeeperTrialClient CreateTrialClient() => new(_parts.KeeperDirectory, Self, TimeProvider.System);
 
     private void WarnOfStateDirectory(string error) => Log.StateDirectoryWarning(Logger, _parts.DaemonContext.StateDirectory, error);
 

@@ -23,6 +23,20 @@ public sealed class ReadinessTests
             "web is not ready on node 2: its systemd unit is not installed", Assert.Single(cluster.StatusOf("ip").Obstacles).Reason);
     }
 
+    [Theory]
+    [InlineData(Quorum.ProtocolVersions.V6, 0)]
+    [InlineData(Quorum.ProtocolVersions.V7, 1)]
+    public void Missing_secret_is_reported_only_if_all_members_know_that_cause(uint version, int reports)
+    {
+        var cluster = new FailoverTestCluster(3, Group) { QuorumStateOverride = state => state with { ProtocolVersion = version } };
+        cluster.FormViews([1, 2, 3]);
+
+        cluster[2].ReportNotReady([new("web", NotReadyCause.SecretMissing)]);
+        cluster.RunForSeconds(2);
+
+        Assert.Equal(reports, cluster.StatusOf("web").NotReady.Count);
+    }
+
     [Fact]
     public void Node_that_is_not_ready_is_tried_as_a_last_resort()
     {

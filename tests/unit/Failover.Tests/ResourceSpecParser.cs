@@ -47,6 +47,7 @@ internal static class ResourceSpecParser
                 spec with { Type = "mount", Settings = $$"""{"device":"{{value.Split(':')[0]}}","at":"{{value.Split(':')[1]}}"}""" },
             "run" => spec with { Settings = $$"""{"command":["/bin/{{value}}"]}""" },
             "check" => spec with { Settings = $$"""{{spec.Settings[..^1]}},"check_interval_ms":{{value}}}""" },
+            "health" => spec with { Settings = $$$"""{{{spec.Settings[..^1]}}},"health":{"tcp":"localhost:{{{value}}}"}}""" },
             "notifies" => spec with { Type = "hook", Settings = $$"""{"started":["/bin/true","{{value}}"],"is_detached":true}""" },
             "alone" => spec with { FailsAlone = true },
             "fence" => spec with { FencesOnStopFailure = true },

@@ -57,6 +57,7 @@ public sealed class SerializationTests
         new Operation.ProbeRequired("db"),
         new Operation.ConfirmStopped("db", new NodeId(2), 7),
         new Operation.StayedUp("web", 7),
+        new Operation.CheckPassed("web", "{}"),
         new Operation.ReadinessReport([new NotReadyResource("db", NotReadyCause.NoCarrier)]),
         new Operation.AttributeReport([NodeAttribute.Create("#health-smart", "red")]),
         new Operation.FencingRequests([new FencingRequest(1, new NodeId(2), "dlm@n2")]),

@@ -399,10 +399,15 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects, IKeeperL
 
     public Dictionary<string, string> ChangedChecks { get; } = [];
 
+    /// <summary>The settings in the latest start command or change of checks, by resource.</summary>
+    public Dictionary<string, string> KeeperSettings { get; } = [];
+
     IKeeperLink IFailoverEffects.Keeper => this;
 
     public void Send(KeeperCommand command)
     {
+        if (command is KeeperCommand.Start started) KeeperSettings[started.Name] = started.Settings;
+        if (command is KeeperCommand.SetChecks { Configured: var checks }) KeeperSettings[checks.Name] = checks.Settings;
         switch (command)
         {
             case KeeperCommand.Start start: StartResource(Failover.FindResource(start.Name)!, start.StartNumber, start); break;

@@ -28,8 +28,8 @@ internal sealed class MountType : IResourceType
     public IResource Create(RunContext run)
     {
         var settings = MountSettings.Parse(run.Record.Settings);
-        return MountTable.IsWithin(_directory, settings.At)
-            ? throw new ResourceException($"the mount point {settings.At} contains the keeper's directory; choose another mount point")
+        return MountPoint.FindConflict(settings.At, _directory) is { } error
+            ? throw new ResourceException(error)
             : new MountResource(settings, run, _directory, _children, _calls);
     }
 

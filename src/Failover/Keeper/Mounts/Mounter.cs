@@ -49,16 +49,9 @@ internal sealed class Mounter(
         else await RunMountAsync(source, settings.Device, cancellationToken);
     }
 
-    private DirectoryInfo CreateMountPoint()
-    {
-        var existing = settings.At;
-        while (!Path.Exists(existing)) existing = Path.GetDirectoryName(existing) ?? "/";
-        // The mount table shows resolved paths, and a link could lead to a directory that must not be covered.
-        if (FileCalls.ResolvePath(existing) is { } resolved && resolved != existing)
-            throw new ResourceException(
-                $"the mount point {settings.At} contains a symbolic link; set at: {resolved}{settings.At[existing.Length..]}");
-        return Directory.CreateDirectory(settings.At);
-    }
+    private DirectoryInfo CreateMountPoint() => MountPoint.FindError(settings.At, keeperDirectory) is { } error
+        ? throw new ResourceException(error)
+        : Directory.CreateDirectory(settings.At);
 
     private async Task MountDiskAsync(MountSource source, BlockDevice disk, CancellationToken cancellationToken)
     {

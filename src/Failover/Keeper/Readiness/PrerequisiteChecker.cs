@@ -24,10 +24,11 @@ internal sealed class PrerequisiteChecker(IReadOnlyList<IResourceType> types, St
             var check = type?.CreateReadinessCheck(target);
 
             // The link check of an address must not depend on a file system.
-            return type is not { Descriptor.IsAddress: true }
-                && ResourceCommonSettings.Parse(target.Settings).Health?.Command is [var command, ..]
-                && CreateFileCheck(target, NotReadyCause.HealthCommandMissing, [command]) is { } health
-                ? (check ?? health) with { ReadsFiles = true, FindFault = () => check?.FindFault() ?? health.FindFault() }
+            if (type is { Descriptor.IsAddress: true }) return check;
+            if (ResourceCommonSettings.Parse(target.Settings).Health?.Command is [var command, ..])
+                check = Combine(check, CreateFileCheck(target, NotReadyCause.HealthCommandMissing, [command]));
+            return target.SecretFiles is { } secrets
+                ? Combine(check, new(target.Name, true, () => secrets.All(File.Exists) ? null : NotReadyCause.SecretMissing))
                 : check;
         }
         catch (ResourceException)
@@ -57,6 +58,9 @@ internal sealed class PrerequisiteChecker(IReadOnlyList<IResourceType> types, St
             return false;   // Nothing is known to be missing. The start reports the error.
         }
     }
+
+    private static PrerequisiteCheck? Combine(PrerequisiteCheck? first, PrerequisiteCheck? files) =>
+        files is null ? first : (first ?? files) with { ReadsFiles = true, FindFault = () => first?.FindFault() ?? files.FindFault() };
 
     private static bool IsInSystemDirectory(string path) => SystemDirectories.Any(each => path.StartsWith(each, StringComparison.Ordinal));
 

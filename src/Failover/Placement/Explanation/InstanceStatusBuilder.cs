@@ -56,6 +56,7 @@ internal sealed class InstanceStatusBuilder(
             Servers = record.Servers,
             LastStop = record.LastStop,
             HeldOn = record.HeldOn,
+            ProvenSettings = record.ProvenSettings,
             PinnedBy = _stops.Pins.GetValueOrDefault(entry)?.Name,
             RootCause = finding.AwaitedInstance,
             RenamedFrom = record.RenamedFrom,

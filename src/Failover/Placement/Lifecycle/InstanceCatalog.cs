@@ -124,6 +124,8 @@ internal sealed class InstanceCatalog(ActivityTable activity)
             var before = Find(spec.Name);
             var isRedefined = before is not null && IsRedefined(before, spec);
             if (isRedefined && before is { Holder: null }) InstanceEvents.OnResetFailures(this, before);
+            if (before is not null && activity.ProtocolVersion >= ProtocolFeatures.CheckTrials)
+                CheckTrials.OnConfigured(before, spec, isRedefined);
             var defined = activity.Define(spec.Name, GetTraits(spec), isRedefined);
             if (before is null && IsCloneHeld(spec.CopyOf)) ProbeEvidence.SetHeld(activity, defined, isHeld: true);
             next.Add((spec, before?.Record ?? new InstanceRecord { IsStopped = IsStoppedEverywhere(spec.ConfiguredName) }));

@@ -13,6 +13,7 @@ internal sealed class InstanceRecord
     private const int StopRuleFlag = 4;
     private const int FailureKindsFlag = 8;
     private const int HeldOnFlag = 16;
+    private const int ProvenSettingsFlag = 32;
 
     /// <summary>An operator has stopped the instance.</summary>
     public bool IsStopped { get; set; }
@@ -53,6 +54,9 @@ internal sealed class InstanceRecord
     /// <summary>The follower is new or has new settings, and has not run for one check interval since.</summary>
     public bool IsUnproven { get; set; }
 
+    /// <summary>The earlier settings whose health check stays in effect until the configured one has passed; otherwise null.</summary>
+    public string? ProvenSettings { get; set; }
+
     /// <summary>The number of the grant that ends without a stop; 0 if there is none.</summary>
     public ulong AbandonedNumber { get; set; }
 
@@ -65,6 +69,7 @@ internal sealed class InstanceRecord
         FormerSupports = FormerSupports,
         RenamedFrom = RenamedFrom,
         IsUnproven = IsUnproven,
+        ProvenSettings = ProvenSettings,
         AbandonedNumber = AbandonedNumber,
         FencedFor = FencedFor,
         IsStopped = IsStopped,
@@ -89,9 +94,11 @@ internal sealed class InstanceRecord
             || FencedFor is not null;
         var hasKinds = !isDurable && Failures.Values.Any(static failure => failure.Kind is not null);
         var heldOn = writer.ProtocolVersion >= ProtocolFeatures.HoldsKeepNode ? HeldOn : null;
+        var proven = writer.ProtocolVersion >= ProtocolFeatures.CheckTrials ? ProvenSettings : null;
         writer.WriteByte((byte)((IsStopped ? StoppedFlag : 0) | (hasServers ? ServersFlag : 0) | (hasMore ? StopRuleFlag : 0)
-            | (hasKinds ? FailureKindsFlag : 0) | (heldOn is null ? 0 : HeldOnFlag)));
+            | (hasKinds ? FailureKindsFlag : 0) | (heldOn is null ? 0 : HeldOnFlag) | (proven is null ? 0 : ProvenSettingsFlag)));
         if (heldOn is { } held) writer.WriteNodeId(held);
+        if (proven is not null) writer.WriteString(proven);
         if (hasMore) WriteStopRuleFields(writer, lastStop, abandoned);
         if (hasServers) Servers.Write(writer, isDurable);
         writer.WriteNodeId(MovedTo ?? default);
@@ -115,9 +122,10 @@ internal sealed class InstanceRecord
     public static InstanceRecord Read(ref StateReader reader, bool isDurable)
     {
         var flags = reader.ReadByte();
-        if (flags > (StoppedFlag | ServersFlag | StopRuleFlag | FailureKindsFlag | HeldOnFlag)) reader.MarkFailed();
+        if (flags > (StoppedFlag | ServersFlag | StopRuleFlag | FailureKindsFlag | HeldOnFlag | ProvenSettingsFlag)) reader.MarkFailed();
         var record = new InstanceRecord { IsStopped = (flags & StoppedFlag) != 0 };
         if ((flags & HeldOnFlag) != 0) record.HeldOn = reader.ReadNodeId();
+        if ((flags & ProvenSettingsFlag) != 0) record.ProvenSettings = reader.ReadString();
         if ((flags & StopRuleFlag) != 0) record.ReadStopRuleFields(ref reader);
         if ((flags & ServersFlag) != 0) record.Servers = ServerPool.Read(ref reader, isDurable);
         if (reader.ReadNodeId() is { Value: > 0 } node) record.MovedTo = node;

@@ -39,7 +39,7 @@ internal sealed class KeeperReconciler(LocalContext context, KeeperTracker keepe
             if (!instance.Spec.Capabilities.RunsInClient) SetHold(instance.Name, entry, instance.IsHeld, effects);
             if (instance.Grant is not { } grant || grant.StartNumber != entry.StartNumber) continue;
             ReportExclusivity(instance, grant, entry, effects);
-            if (!IsStopping(grant)) UpdateChecks(instance.Spec, entry, effects);
+            if (!IsStopping(grant)) UpdateChecks(instance.WithCheckInEffect().Spec, entry, effects);
             KeeperTracker.ReportClaims(instance, entry, effects);
             if (grant.IsAbandoned) Abandon(instance.Name, entry, effects);
             if (!IsStopping(grant)) wanted.Add(instance.Name);
@@ -101,6 +101,8 @@ internal sealed class KeeperReconciler(LocalContext context, KeeperTracker keepe
         var verdict = startCheck.Judge(instance, grant);
         if (verdict == StartVerdict.Wait) return;
         if (verdict == StartVerdict.GiveBack) grant = grant with { Phase = GrantPhase.Stopping };
+
+        instance = instance.WithCheckInEffect();
 
         // A service that is adopted only to be stopped may never pass its health check without its mount.
         if (instance.IsUnmanagedHere && context.Table.BlocksMount(instance.Name, context.Self))

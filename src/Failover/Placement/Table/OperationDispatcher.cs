@@ -95,6 +95,9 @@ internal readonly struct OperationDispatcher(TableState state)
             case Operation.StayedUp steady when Catalog.Find(steady.Name) is { } entry:
                 entry.Record.IsUnproven &= !entry.IsCurrentHolder(sender, steady.StartNumber);
                 break;
+            case Operation.CheckPassed passed when Catalog.Find(passed.Name) is { } entry:
+                CheckTrials.OnPassed(entry, passed);
+                break;
             case Operation.SkipProbe skip when Catalog.Find(skip.Name) is { } entry:
                 InstanceEvents.OnSkipProbe(Catalog, entry, skip.Node);
                 break;

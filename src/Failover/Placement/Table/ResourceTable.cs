@@ -361,6 +361,7 @@ internal sealed class ResourceTable(TableState state, Dictionary<ulong, IReadOnl
                 }
                 : null,
             IsUnproven = entry.Record.IsUnproven,
+            ProvenSettings = entry.Record.ProvenSettings,
             ResolvedClaims = ClaimEvidence.GetResolved(activity, own),
             IsHeld = activity.IsHeld,
             IsRemoved = activity.IsRemoved,

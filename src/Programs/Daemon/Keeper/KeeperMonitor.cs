@@ -20,6 +20,9 @@ internal sealed class KeeperMonitor(
     private readonly KeeperHeartbeat _heartbeat = new(
         command => link.SendAsync(command, CancellationToken.None).AsTask(), isFrozen => status.IsFrozen = isFrozen);
 
+    /// <summary>Makes a path in the configuration absolute.</summary>
+    public required Func<string, string> ResolvePath { get; init; }
+
     public void OnMessage() => _heartbeat.OnMessage();
 
     /// <summary>Runs until the connection ends.</summary>
@@ -71,7 +74,7 @@ internal sealed class KeeperMonitor(
     private async Task SendTargetsAsync(IReadOnlyList<ResourceSpec> resources, CancellationToken cancellationToken)
     {
         await routers.SendIfChangedAsync(cancellationToken);
-        foreach (var command in KeeperReadiness.CreateCommands(resources, self))
+        foreach (var command in KeeperReadiness.CreateCommands(resources, self, ResolvePath))
         {
             if (!await link.SendAsync(command, CancellationToken.None)) return;
         }

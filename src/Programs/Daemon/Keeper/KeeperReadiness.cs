@@ -2,6 +2,7 @@ using Membership.Failover;
 using Membership.KeeperContract;
 using Membership.Links;
 using Membership.ResourceTypes;
+using Membership.Settings;
 
 namespace Membership.Daemon.Keeper;
 
@@ -9,11 +10,15 @@ namespace Membership.Daemon.Keeper;
 internal static class KeeperReadiness
 {
     /// <summary>Returns the commands that make the keeper watch the resources that it may have to run.</summary>
-    public static IEnumerable<KeeperCommand> CreateCommands(IReadOnlyList<ResourceSpec> resources, NodeId self) =>
-        ListTargets(resources, self, static _ => true).Append(new KeeperCommand.WatchReadiness());
+    /// <param name="resolvePath">Makes a path in the configuration absolute. If null, secret files are not watched.</param>
+    public static IEnumerable<KeeperCommand> CreateCommands(
+        IReadOnlyList<ResourceSpec> resources, NodeId self, Func<string, string>? resolvePath = null) =>
+        ListTargets(resources, self, static _ => true)
+            .Select(KeeperCommand (target) => resolvePath is null ? target : AddSecretFiles(target, resolvePath))
+            .Append(new KeeperCommand.WatchReadiness());
 
     /// <summary>Returns a command that adds each selected resource that the keeper may have to run.</summary>
-    public static IEnumerable<KeeperCommand> ListTargets(
+    public static IEnumerable<KeeperCommand.AddReadinessTarget> ListTargets(
         IReadOnlyList<ResourceSpec> resources, NodeId self, Func<ResourceSpec, bool> isSelected)
     {
         var byName = resources.ToDictionary(static spec => spec.Name);
@@ -26,6 +31,14 @@ internal static class KeeperReadiness
                 MountPoints = mounts.ListMountPoints(spec) is [_, ..] mountPoints ? mountPoints : null,
             });
     }
+
+    /// <summary>An earlier resource may mount a file that has an absolute path.</summary>
+    private static KeeperCommand.AddReadinessTarget AddSecretFiles(
+        KeeperCommand.AddReadinessTarget target, Func<string, string> resolvePath) =>
+        SecretReferences.ListFiles(target.Settings).Where(file => !target.StartsAfterOthers || !Path.IsPathRooted(file))
+            .Select(resolvePath).ToList() is [_, ..] files
+            ? target with { SecretFiles = files }
+            : target;
 
     /// <summary>Returns true if something other than an address starts before the resource. Constraints have no cycles.</summary>
     private static bool StartsAfterOthers(ResourceSpec spec, Dictionary<string, ResourceSpec> byName)

@@ -169,7 +169,8 @@ internal sealed class KeeperSession(
         var firstProbe = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         var watchdogController = new KeeperWatchdogClient(node, link, host, keeper.Status, watchdog, logger, time);
         var monitor = new KeeperMonitor(
-            link, host, keeper.Status, resources, self, StartupResources, GetConfiguredResources, clusterState, routers, hooks, time);
+            link, host, keeper.Status, resources, self, StartupResources, GetConfiguredResources, clusterState, routers, hooks, time)
+        { ResolvePath = ResolvePath };
         keeper.Probes.OnConnected(link.SendAsync);
         keeper.Fencing.OnConnected(link.SendAsync);
         List<Task> work =

@@ -14,6 +14,7 @@ internal static class ProblemDetectors
         OutageProblems.Detect,
         SuccessorProblems.Detect,
         ResourceProblems.Detect,
+        CheckTrialProblems.Detect,
         WeightedProbeProblems.Detect,
         CopyProblems.Detect,
         BalancerProblems.Detect,

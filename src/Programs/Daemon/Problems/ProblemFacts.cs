@@ -45,6 +45,9 @@ internal sealed record ProblemFacts(
     /// <summary>The advice that follows the copying of a file to a node that cannot join.</summary>
     public string RestartFromFiles => $"{(IsManaged ? "run `mbr config apply --local` there, " : "")}then restart its daemon.";
 
+    /// <summary>The committed health checks that are not in effect, because they do not pass on this node.</summary>
+    public IReadOnlyList<KeeperContract.FailedTrial> FailedCheckTrials { get; init; } = [];
+
     /// <summary>The result of checking the daemon's startup files.</summary>
     public NextStartFacts NextStart { get; init; } = NextStartFacts.Healthy;
 

@@ -5,6 +5,7 @@ using Membership.Daemon.Metrics;
 using Membership.Daemon.Reports;
 using Membership.Daemon.Resources;
 using Membership.Daemon.State;
+using Membership.Daemon.Trials;
 using Membership.Daemon.Views;
 using Membership.KeeperContract;
 
@@ -45,6 +46,9 @@ internal sealed class ProblemFactsCollector(
     /// <summary>Returns the changes to corosync.conf for which a reload through the bridge has failed.</summary>
     public Func<IReadOnlyList<NodeListChange>> GetUnappliedChanges { get; init; } = static () => [];
 
+    /// <summary>If null, no trial of a health check is reported.</summary>
+    public CheckTrialLoop? CheckTrials { get; init; }
+
     /// <summary>If null, the files for the next start are not inspected.</summary>
     public NextStartInspector? NextStart { get; init; }
 
@@ -56,7 +60,7 @@ internal sealed class ProblemFactsCollector(
     public int GetLocalStateHash() =>
         HashCode.Combine(
             (hostInspector.FreeSpaceLevel, Disk?.IsHung), keeper.IsResponding,
-            (keeper.IsFrozen, GetUnappliedChanges()),
+            (keeper.IsFrozen, GetUnappliedChanges(), CheckTrials?.Failures.Count),
             (hostInspector.ConfigurationWriteTime, hostInspector.DirectoryWriteTime, NextStart?.GetKeyFileStamp()),
             hostInspector.CompletedAgentQueries, reload.ReloadCount, driver.Current.ResolvedNames,
             keeper.ScanWarnings.Aggregate(0, static (hash, remark) => HashCode.Combine(hash, remark.Name, remark.Kind)));
@@ -73,6 +77,7 @@ internal sealed class ProblemFactsCollector(
             process(), formatter)
         {
             Host = hostInspector.CollectFacts(activeConfiguration),
+            FailedCheckTrials = CheckTrials?.Failures ?? [],
             IsStateDiskHung = Disk is { IsHung: true },
             ConfigurationState = state,
             ManagedMembers = managed,

@@ -3,6 +3,7 @@ using Grpc.Core;
 using Membership.Configuration;
 using Membership.Daemon.Configuration.Review;
 using Membership.Daemon.Streams;
+using Membership.Daemon.Trials;
 using Membership.Daemon.Views;
 using Membership.Distribution;
 using Membership.Grpc.Errors;
@@ -21,6 +22,7 @@ internal sealed class ConfigurationApplier(
     BundleStore store,
     BundleReview review,
     LocalEdits edits,
+    ProposalTrials trials,
     ConfigurationReloader reload)
 {
     /// <summary>A commit waits for the disk of every member. After this time the caller learns that its outcome is unknown.</summary>
@@ -85,6 +87,7 @@ internal sealed class ConfigurationApplier(
             throw ToError(new ApplyResult(bundle.Digest, ApplyOutcome.Refused, objection));
         response.Version = version.Version;
         AddConsequences(response, accepted, quorum);
+        response.Warnings.Add(trials.ListWarnings(accepted.File, findings));
         if (!request.DryRun) findings = await ProposeAsync(proposal, cancellationToken);
         foreach (var (name, reason) in findings is null ? [] : accepted.Starts.ListUnstartable(findings))
             response.Unstartable[name] = reason.Format(node.CurrentConfiguration.NameOf);

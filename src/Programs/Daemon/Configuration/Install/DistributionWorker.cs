@@ -4,6 +4,7 @@ using Membership.Daemon.Configuration.Keys;
 using Membership.Daemon.Configuration.Review;
 using Membership.Daemon.Keeper;
 using Membership.Daemon.Ring;
+using Membership.Daemon.Trials;
 using Membership.Daemon.Views;
 using Membership.Distribution;
 using Membership.Quorum;
@@ -19,6 +20,7 @@ internal sealed class DistributionWorker(
     BundleStore store,
     BundleReview review,
     LocalEdits edits,
+    ProposalTrials trials,
     IConfigurationInstaller installer,
     ConfigurationReloader reload) : IDaemonModule
 {
@@ -84,10 +86,13 @@ internal sealed class DistributionWorker(
         if (stage.Sender != node.LocalNodeId && !stage.MayOverwrite && edits.FindEditReplacedBy(content) is { } edited)
             return new($"{edited} was edited by hand. Run mbr config apply on that node first, or replace the file with --overwrite.");
         if (await installer.CheckAsync(Directory, stage.Bundle.Content.Length, cancellationToken) is { } error) return new(error);
+        if (await trials.FindRefusalAsync(accepted.File, cancellationToken) is { } refusal) return new(refusal);
         if (!stage.IsDryRun) store.Save(stage.Bundle);
         var targets = KeeperReadiness.ListTargets(
             accepted.File.Resources, node.LocalNodeId, spec => accepted.Starts.NeedsCheck(spec, node.LocalNodeId));
-        return new(Findings: new(await installer.CheckReadinessAsync([.. targets], cancellationToken), edits.DiffersFrom(content)));
+        var notReady = installer.CheckReadinessAsync([.. targets], cancellationToken);
+        var failed = stage.IsDryRun ? await trials.TryChecksAsync(accepted.File, content, cancellationToken) : [];
+        return new(Findings: new(await notReady, edits.DiffersFrom(content)) { FailedChecks = failed });
     }
 
     private async Task<string?> InstallAsync(DistributionTask.Install install, CancellationToken cancellationToken)

@@ -1,0 +1,61 @@
+using System.Threading.Channels;
+using Membership.Keeper.Fencing;
+using Membership.Keeper.HealthChecks;
+using Membership.Keeper.Mounts;
+using Membership.Keeper.Resources;
+using Membership.KeeperContract;
+
+namespace Membership.Keeper.Readiness;
+
+/// <summary>Tries settings that are not in effect yet. No run learns of the result. Thread-safe.</summary>
+internal sealed class SettingsTrials(KeeperServices services)
+{
+    private readonly OutputFolders _folders = new(services.Directory, services.Time);
+    private long _lastNumber;
+
+    public Task HandleAsync(KeeperCommand.TryChecks command, ChannelWriter<KeeperEvent> events) =>
+        ReportAsync(command.Targets, target => RunCheckAsync(target, command.LimitMs), events);
+
+    public Task HandleAsync(KeeperCommand.TryMountPoints command, ChannelWriter<KeeperEvent> events) => ReportAsync(
+        command.Targets, target => Task.FromResult(MountPoint.FindError(MountSettings.Parse(target.Settings).At, services.Directory)),
+        events);
+
+    private static async Task ReportAsync(
+        IReadOnlyList<KeeperCommand.AddScanTarget> targets, Func<KeeperCommand.AddScanTarget, Task<string?>> findFailure,
+        ChannelWriter<KeeperEvent> events)
+    {
+        // A trial may block on a file system.
+        var failures = await Task.WhenAll(targets.Select(target => Task.Run(async () =>
+            await TryAsync(target) is { } reason ? new FailedTrial(target.Name, SecretFile.Hide(reason, target.Settings)) : null)));
+        events.TryWrite(new KeeperEvent.Tried([.. failures.OfType<FailedTrial>()]));
+
+        async Task<string?> TryAsync(KeeperCommand.AddScanTarget target)
+        {
+            try
+            {
+                return await findFailure(target);
+            }
+            catch (ResourceException e)
+            {
+                return e.Message;
+            }
+        }
+    }
+
+    private async Task<string?> RunCheckAsync(KeeperCommand.AddScanTarget target, int limitMs)
+    {
+        if (ResourceCommonSettings.Parse(target.Settings) is not { Health: { } health } settings) return null;
+        var id = $"trial-{Interlocked.Increment(ref _lastNumber)}";
+        var check = health.Command is { } command
+            ? new CommandCheck(
+                command, settings, $"MEMBERSHIP_CHECK={id}@{services.Directory}", services.Children, () => _folders.OpenForCommand(id),
+                services.Time)
+            : ResourceFactory.CreateNetworkCheck(health, services.Time);
+        var monitor = new HealthMonitor(
+            check, health with { ConfiguredTimeoutMs = Math.Min(health.TimeoutMs, limitMs) }, services.Time,
+            text => services.Log.WriteLine($"{target.Name}: {text}"));
+        var failure = await monitor.CheckOnceAsync(CancellationToken.None);
+        await check.CleanUpAsync();
+        return failure is null ? null : $"{check.Target} failed: {failure.Result}";
+    }
+}

@@ -1,0 +1,51 @@
+using Membership.Failover;
+using Membership.Links;
+using Membership.Linux;
+using Membership.ResourceTypes;
+
+namespace Membership.Daemon.Trials;
+
+/// <summary>Selects the settings that must be tried. Does no I/O.</summary>
+internal static class TrialSelection
+{
+    /// <summary>Returns the proposed resources that keep running and get a new health check, each with its owner.</summary>
+    public static IEnumerable<(ResourceSpec Spec, NodeId? Owner)> ListNewChecks(
+        IEnumerable<ResourceStatus> active, IEnumerable<ResourceSpec> proposed) =>
+        from spec in proposed
+        join now in active on spec.Name equals now.Spec.Name
+        where spec.Settings != now.Spec.Settings && now is { Owner: not null, State: ResourceState.Running or ResourceState.Unknown }
+            && spec.GetServiceKey() == now.Spec.GetServiceKey() && HealthCheckChange.NeedsTrial(now.Spec.Settings, spec.Settings)
+            && (now.ProvenSettings is not { } proven || HealthCheckChange.NeedsTrial(proven, spec.Settings))
+        select (spec, now.Owner);
+
+    /// <summary>Returns the resources of a node whose configured health check has yet to pass. One that is starting may pass too.</summary>
+    public static List<ResourceSpec> ListUnprovenChecks(FailoverState state, NodeId node) =>
+    [
+        .. from each in state.IsPrimary ? state.Resources : []
+           where each is { ProvenSettings: not null, IsRemoved: false, State: not ResourceState.Stopping } && each.Owner == node
+           select each.Spec,
+    ];
+
+    /// <summary>Returns the proposed mounts whose mount point is new to a node, except those on a file system that it lacks now.</summary>
+    public static List<ResourceSpec> ListNewMounts(IReadOnlyList<ResourceStatus> active, IEnumerable<ResourceSpec> proposed, NodeId node)
+    {
+        var known = ListMounts(active.Select(static each => each.Spec), node).Select(static each => each.At).ToHashSet();
+        var mounted = ListMounts(active.Where(each => each.Owner == node).Select(static each => each.Spec), node);
+        var mounts = ListMounts(proposed, node);
+        var absent = mounts.Select(static each => each.At).Except(mounted.Select(static each => each.At)).ToList();
+        return
+        [
+            .. from mount in mounts
+               where !known.Contains(mount.At) && !absent.Exists(outer => outer != mount.At && MountTable.IsWithin(mount.At, outer))
+               select mount.Spec,
+        ];
+    }
+
+    private static List<(ResourceSpec Spec, string At)> ListMounts(IEnumerable<ResourceSpec> resources, NodeId node) =>
+    [
+        .. from spec in resources
+           let settings = spec.MayRunOn(node) ? spec.FindSettings<MountSettings>() : null
+           where settings is not null
+           select (spec, settings.At),
+    ];
+}

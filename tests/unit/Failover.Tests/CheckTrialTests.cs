@@ -1,0 +1,119 @@
+using Membership.Quorum;
+using Membership.ResourceTypes;
+
+namespace Membership.Failover.Tests;
+
+/// <summary>Tests that the new health check of a running resource takes effect only when it has passed.</summary>
+public sealed class CheckTrialTests
+{
+    private const string Database = "db unit=db prefer=1,2,3";
+
+    private readonly FailoverTestCluster _cluster = FailoverTestCluster.CreateFormed(3, $"{Database} health=1");
+
+    [Fact]
+    public void Previous_check_stays_also_for_starts_until_the_new_one_has_passed()
+    {
+        _cluster.ReloadResources($"{Database} check=5 health=2");
+
+        Assert.Equal(1, GetPortInEffect(node: 1));
+        Assert.Equal(5, SettingsJson.TryRead<SystemdSettings>(_cluster[1].KeeperSettings["db"])?.CheckIntervalMs);
+
+        _cluster.FormViews([2, 3]);
+        _cluster.RunForSeconds(15);
+        Assert.Equal(1, GetPortInEffect(node: 2));
+
+        _cluster[2].SubmitOperation(new Operation.CheckPassed("db", _cluster.StatusOf("db").Spec.Settings).ToBytes());
+        _cluster.RunForSeconds(1);
+        Assert.Equal(2, GetPortInEffect(node: 2));
+    }
+
+    [Fact]
+    public void Pass_of_a_check_that_was_replaced_meanwhile_proves_nothing()
+    {
+        _cluster.ReloadResources($"{Database} health=2");
+        var passed = new Operation.CheckPassed("db", _cluster.StatusOf("db").Spec.Settings);
+        _cluster.ReloadResources($"{Database} health=3");
+
+        _cluster.SubmitOperatorCommand(passed);
+
+        Assert.Equal(1, GetPortInEffect(node: 1));
+    }
+
+    [Theory]
+    [InlineData($"{Database} health=1", 1)]
+    [InlineData(Database, null)]
+    [InlineData("db unit=other prefer=1 health=2", 2)]
+    public void Rollback_removal_and_restart_end_the_trial(string resources, int? port)
+    {
+        _cluster.ReloadResources($"{Database} health=2");
+
+        _cluster.ReloadResources(resources);
+        _cluster.RunForSeconds(2);
+
+        Assert.Null(_cluster.StatusOf("db").ProvenSettings);
+        Assert.Equal(port, GetPortInEffect(node: 1));
+    }
+
+    [Theory]
+    [InlineData("health=3", 3)]
+    [InlineData("check=5 health=2", 1)]
+    public void Only_a_check_that_is_changed_while_the_resource_is_down_needs_no_trial(string change, int port)
+    {
+        _cluster.ReloadResources($"{Database} health=2");
+        _cluster.ActOnResource("db", ResourceAction.Stop);
+
+        _cluster.ReloadResources($"{Database} {change}");
+        _cluster.ActOnResource("db", ResourceAction.Start);
+        _cluster.RunForSeconds(2);
+
+        Assert.Equal(port, GetPortInEffect(node: 1));
+    }
+
+    [Fact]
+    public void Trial_outlasts_a_rename_and_a_restart_of_all_nodes()
+    {
+        const string Renamed = "renamed unit=db prefer=1,2,3 health=2";
+        _cluster.ReloadResources($"{Database} health=2");
+
+        _cluster.ReloadResources(Renamed);
+        _cluster.RunForSeconds(2);
+        foreach (var node in _cluster.Nodes)
+        {
+            node.Resources = ResourceSpecParser.Parse(Renamed);
+            node.Start();
+        }
+
+        _cluster.FormViews([1, 2, 3]);
+        _cluster.RunForSeconds(15);
+
+        Assert.NotNull(_cluster.StatusOf("renamed").ProvenSettings);
+        Assert.Equal(1, GetPortInEffect(node: 1, "renamed"));
+    }
+
+    [Fact]
+    public void Cluster_with_older_daemons_has_no_trials()
+    {
+        var cluster = new FailoverTestCluster(3, Database)
+        {
+            QuorumStateOverride = static state => state with { ProtocolVersion = ProtocolVersions.V6 },
+        };
+        cluster.FormViews([1, 2, 3]);
+        cluster.RunForSeconds(2);
+
+        cluster.ReloadResources($"{Database} health=2");
+
+        Assert.Null(cluster.StatusOf("db").ProvenSettings);
+        Assert.Equal(cluster.StatusOf("db").Spec.Settings, cluster[1].KeeperSettings["db"]);
+    }
+
+    [Theory]
+    [InlineData(""" "tcp":"a:1","every_ms":10,"fall":9,"rise":2,"kill_after_ms":1 """, false)]
+    [InlineData(""" "tcp":"a:1","timeout_ms":9000 """, false)]
+    [InlineData(""" "tcp":"a:1","timeout_ms":10 """, true)]
+    [InlineData(""" "tcp":"a:2" """, true)]
+    public void Only_a_check_that_a_healthy_service_could_fail_is_new(string check, bool isNew) =>
+        Assert.Equal(isNew, HealthCheckChange.NeedsTrial("""{"health":{"tcp":"a:1"}}""", "{\"health\":{" + check + "}}"));
+
+    private int? GetPortInEffect(int node, string name = "db") =>
+        HealthCheckChange.Read(_cluster[node].KeeperSettings[name])?.GetUrl().Port;
+}
