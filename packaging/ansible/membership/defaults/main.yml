@@ -16,6 +16,18 @@ membership_key_file: "{{ membership_cluster }}.key"
 # How long to wait for a new configuration to take effect.
 membership_wait: 2m
 
+# The package for a host that has no mbr: its name in the host's repositories, or a .deb or .rpm file on the control host.
+membership_package: ""
+
+# The inventory host that is to be the witness. It must not be in the group. A witness that the cluster has is kept in any case.
+membership_witness: ""
+
+# The address under which the nodes reach the witness; by default the one from which it connects to them.
+membership_witness_address: ""
+
+# Apply a configuration even if quorum would survive fewer failures, or a node could no longer be fenced.
+membership_allow_weaker: false
+
 # Each host has these variables in the inventory:
 #   membership_links           its address:port on each link; required
 #   membership_node_name       its name in the cluster; by default its inventory name up to the first dot

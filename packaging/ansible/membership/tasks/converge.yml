@@ -19,7 +19,12 @@
       {{ __membership_found | selectattr('setup', 'eq', 'complete') | rejectattr('name', 'in', __membership_names)
          | map(attribute='host') | list }}
 
+- name: Read the installed configuration
+  ansible.builtin.include_tasks: read.yml
+  when: not ansible_check_mode and __membership_missing | length > 0
+
 # Reinstalled nodes come first, because a new node can join only while all others are present.
+# A node joins with the links that the cluster has. A further link comes with the configuration.
 - name: Join the missing nodes
   ansible.builtin.include_tasks: join.yml
   loop: >-
@@ -28,6 +33,15 @@
   loop_control:
     loop_var: __membership_joining
   when: not ansible_check_mode
+  vars:
+    __membership_node: "{{ __membership_nodes[__membership_joining] }}"
+    __membership_invite_options:
+      - --unless-member    # an interrupted join may have gone far enough
+      - --node={{ __membership_node.name }}
+      - --votes={{ __membership_node.settings.votes | default(1) }}
+    __membership_join_options: >-
+      {{ ['--unless-member-of', membership_cluster | string, '--name', __membership_node.name]
+         + __membership_node.links[:__membership_installed.nodes[0].links | length] | map('regex_replace', '^', '--address=') | list }}
 
 - name: Report the missing nodes
   ansible.builtin.debug:
@@ -35,21 +49,5 @@
   changed_when: true
   when: ansible_check_mode and __membership_missing | length > 0
 
-# The cluster distributes the files with the configuration.
-- name: Write the secret files on one member
-  ansible.builtin.copy:
-    content: "{{ membership_secrets[item] }}"
-    dest: "/etc/membership/{{ item }}"
-    owner: root
-    group: root
-    mode: "0600"
-  delegate_to: "{{ __membership_via }}"
-  loop: "{{ membership_secrets | list }}"
-  register: __membership_secret_files
-  no_log: true
-  diff: false
-
-# The cluster cannot check a configuration whose nodes or secrets it does not have yet.
 - name: Apply the configuration
   ansible.builtin.include_tasks: apply.yml
-  when: not (ansible_check_mode and (__membership_missing | length > 0 or __membership_secret_files is changed))

@@ -22,14 +22,29 @@
   delegate_to: "{{ founder.host }}"
   register: __membership_creation
   changed_when: __membership_creation.rc == 0 and not (__membership_creation.stdout | from_json).unchanged
+  failed_when: false
+  when: not ansible_check_mode
   vars:
     founder: "{{ (__membership_found | selectattr('setup', 'eq', 'unfinished') | list + __membership_found) | first }}"
+
+- name: Check the creation
+  ansible.builtin.import_tasks: check.yml
+  when: not ansible_check_mode
+  vars:
+    __membership_failure: "{{ membership_cluster }} was not created."
+    __membership_commands: ["{{ __membership_creation }}"]
 
 - name: Report the new cluster
   ansible.builtin.debug:
     msg: "Would create {{ membership_cluster }} on {{ __membership_found | selectattr('selected') | map(attribute='host') | join(', ') }}."
   changed_when: true
   when: ansible_check_mode
+
+- name: Check the configuration of the new cluster
+  ansible.builtin.include_tasks: apply.yml
+  when: ansible_check_mode and __membership_found[0].installed
+  vars:
+    __membership_via: "{{ __membership_found[0].host }}"
 
 - name: Inspect the new cluster
   ansible.builtin.include_tasks: inspect.yml

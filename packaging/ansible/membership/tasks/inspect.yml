@@ -4,6 +4,7 @@
     that:
       - membership_cluster is defined
       - ansible_play_batch | difference(__membership_hosts) | length == 0
+      - membership_witness not in __membership_hosts
       - nodes | map(attribute='name') | unique | length == nodes | length
       - nodes | rejectattr('links') | list + nodes | selectattr('links', 'string') | list == []
       - nodes | map(attribute='settings') | map('list') | flatten | intersect(['name', 'id', 'links']) | length == 0
@@ -12,7 +13,7 @@
     fail_msg: >-
       The role needs membership_cluster, and each host must be in the group {{ membership_group }}, with a unique name and a list
       membership_links. membership_node_settings cannot set name, id or links. membership_secrets takes plain file names, but not those
-      of the cluster's own files.
+      of the cluster's own files. membership_witness cannot be a node.
   vars:
     nodes: "{{ __membership_nodes.values() | list }}"
 

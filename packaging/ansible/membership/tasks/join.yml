@@ -1,17 +1,10 @@
 - name: Join one host
   vars:
-    __membership_node: "{{ __membership_nodes[__membership_joining] }}"
     __membership_script: "{{ lookup('ansible.builtin.file', role_path ~ '/files/invitation.sh') }}"
   block:
     - name: Invite {{ __membership_joining }}
       ansible.builtin.command:
-        argv:
-          - sh
-          - -s
-          - open
-          - --unless-member    # an interrupted join may have gone far enough
-          - --node={{ __membership_node.name }}
-          - --votes={{ __membership_node.settings.votes | default(1) }}
+        argv: "{{ ['sh', '-s', 'open'] + __membership_invite_options }}"
         stdin: "{{ __membership_script }}"
       delegate_to: "{{ __membership_via }}"
       register: __membership_invitation
@@ -21,9 +14,7 @@
 
     - name: Join {{ __membership_joining }}
       ansible.builtin.command:
-        argv: >-
-          {{ ['mbr', 'cluster', 'join', '-', '--unless-member-of', membership_cluster | string, '--name', __membership_node.name]
-             + __membership_node.links | map('regex_replace', '^', '--address=') | list + __membership_command_options }}
+        argv: "{{ ['mbr', 'cluster', 'join', '-'] + __membership_join_options + __membership_command_options }}"
         stdin: "{{ __membership_invitation.stdout }}"
       delegate_to: "{{ __membership_joining }}"
       register: __membership_join
@@ -32,13 +23,11 @@
       no_log: true
 
     # no_log would also hide the errors, which never contain the token.
-    - name: Check the join of {{ __membership_joining }}
-      ansible.builtin.assert:
-        quiet: true
-        that: __membership_join.rc == 0
-        fail_msg: >-
-          {{ __membership_joining }} has not joined. {{ __membership_invitation.stderr | default('') }}
-          {{ __membership_join.stderr | default('', true) or __membership_join.msg | default('') }}
+    - name: Check the join
+      ansible.builtin.import_tasks: check.yml
+      vars:
+        __membership_failure: "{{ __membership_joining }} has not joined."
+        __membership_commands: ["{{ __membership_invitation }}", "{{ __membership_join }}"]
   always:
     - name: Close the invitation
       ansible.builtin.command:

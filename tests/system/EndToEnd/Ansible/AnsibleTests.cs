@@ -29,13 +29,22 @@ public sealed class AnsibleTests(ITestOutputHelper output)
         var version = lab.Run("n1", ReadVersion);
         Assert.Equal(1, project.Play("--check"));
         Assert.Equal(version, lab.Run("n1", ReadVersion));
+
+        // A refused run leaves no secret behind, and --check finds its error.
         SetPassword(project, SecondPassword);
+        project.Edit("membership.yaml", "s|bin/sleep|bin/slepe|");
+        foreach (var options in (string[])["--check", ""]) project.AssertFails(options, "(/usr/bin/slepe)");
+        foreach (var host in lab.Names.Take(3)) Assert.Equal(FirstPassword, lab.Run(host, "cat /etc/membership/report.secret"));
+        project.Edit("membership.yaml", "s|bin/slepe|bin/sleep|");
         Converge(lab, project);
         await lab.WaitUntilAsync(DebianLab.Client, "curl -sf --noproxy '*' --max-time 2 10.0.0.101");
 
-        // The new host comes first in the inventory, and is the only one in the play.
+        // The new host comes first in the inventory, and is the only one in the play. All nodes also get a second link.
         project.Edit("inventory.yml", """s|^  hosts:|&\n    n4: { membership_links: ["10.0.0.4:5405"] }|""");
+        project.Edit("inventory.yml", """s|"10.0.0.\(.\):5405"|&, "10.0.1.\1:5405"|""");
+        Assert.NotEqual(0, project.Play("--check --limit n4"));
         Converge(lab, project, "--limit n4");
+        lab.Run("n1", "grep -F 10.0.1.4:5405 /etc/membership/membership.yaml");
         Assert.Equal("n1=1 n2=2 n3=3 n4=4 ", lab.Run("n4", ListIds));
         lab.Run("n4", "mbr quorum status | grep '4 of 4 votes'");
 
@@ -94,6 +103,31 @@ public sealed class AnsibleTests(ITestOutputHelper output)
         await lab.WaitUntilAsync("n2", "mbr check resources");
         Assert.Equal("7", lab.Run("n2", "mbr checkpoint get cursor"));
         lab.Run("n2", $"grep -x {FirstPassword} /etc/membership/report.secret");
+    }
+
+    [LabFact]
+    public void Role_installs_a_pair_and_its_witness_and_weakens_it_only_on_request()
+    {
+        using var lab = new DebianLab(output.WriteLine);
+        var project = new AnsibleProject(lab);
+        SetPassword(project, FirstPassword);
+        project.Edit("inventory.yml", "/n3:/d; $a all: { hosts: { n3: } }");
+        foreach (var host in (string[])["n1", "n3"]) lab.Run(host, "apt-get purge -y membership");
+        const string Witness = "-e membership_witness=n3 -e membership_package=/var/local/packages/membership.deb";
+
+        project.Play("-e membership_package=membership");
+        Converge(lab, project, Witness);
+        Assert.Equal(0, project.Play());
+        lab.Run("n1", "mbr quorum status | grep '3 of 3 votes'");
+
+        project.Edit("membership.yaml", "s|prefer:|prefre:|");
+        var line = lab.Run("n2", "grep -n prefre /srv/site/membership.yaml | cut -d: -f1").Trim();
+        project.AssertFails("--check", $"\n        \"membership.yaml:{line}:");
+        project.Edit("membership.yaml", "s|prefre:|prefer:|");
+
+        project.Write("host_vars/n1.yml", "membership_node_settings: {}\n");
+        project.AssertFails("", "n1 would lose its last fence device");
+        Assert.Equal(1, project.Play("-e membership_allow_weaker=true"));
     }
 
     private static void SetPassword(AnsibleProject project, string password) =>
