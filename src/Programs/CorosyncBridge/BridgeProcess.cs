@@ -96,7 +96,7 @@ internal static class BridgeProcess
         cluster.ViewChanged += _ => UpdateKeys();
         server.IsAdmitted = access.IsAdmitted;
         server.Listen("cmap", connection => new CmapHandler(connection, store, cluster));
-        server.Listen("cfg", connection => new CfgHandler(connection, cluster, stop, access, check));
+        server.Listen("cfg", connection => new CfgHandler(connection, cluster, stop, access, check, store));
         server.Listen("quorum", connection => new QuorumHandler(connection, cluster));
         server.Listen("votequorum", connection => new VoteQuorumHandler(connection, cluster));
         new CpgService(loop, server, cluster).Listen();

@@ -9,9 +9,12 @@ using Membership.V1;
 namespace Membership.Corosync.Cfg;
 
 /// <summary>Serves one connection of libcfg.</summary>
-internal sealed class CfgHandler(IpcConnection connection, ClusterMonitor cluster, DaemonStop stop, AccessKeys access, ReloadCheck check)
-    : IIpcHandler
+internal sealed class CfgHandler(
+    IpcConnection connection, ClusterMonitor cluster, DaemonStop stop, AccessKeys access, ReloadCheck check, CmapStore store) : IIpcHandler
 {
+    /// <summary>Recent versions of corosync-cfgtool take their exit code from this key alone, and print its text.</summary>
+    private const string ReloadErrorKey = "config.reload_error_message";
+
     private const int ReenableResponse = 1, TrackStartResponse = 2, TrackStopResponse = 3, KillResponse = 8, ShutdownResponse = 9;
     private const int ShutdownEvent = 10, LocalNodeResponse = 12, AnswerResponse = 13, ReloadResponse = 14, ReopenLogsResponse = 15;
 
@@ -88,13 +91,25 @@ internal sealed class CfgHandler(IpcConnection connection, ClusterMonitor cluste
     {
         access.LoadFiles();
         var result = await cluster.Daemon.Admin.ReloadAsync(new ReloadRequest { Apply = true, Everywhere = true });
-        foreach (var error in result.Mistakes) BridgeLog.Write($"the configuration was not reloaded: line {error.Line}: {error.Message}");
         await cluster.RefreshAsync();
-        if (result.Mistakes.Count > 0) return new IpcMessage(ReloadResponse, CsError.InvalidParam);
-        if (await check.TryAcceptAsync()) return new IpcMessage(ReloadResponse);
-        BridgeLog.Write(
-            $"the reload failed: corosync.conf {string.Join(", ", check.Unapplied.Select(static change => change.Describe()))}, "
-            + "but the cluster does not run from that file. Make the change with mbr; see: mbr explain corosync-conf-ignored");
-        return new IpcMessage(ReloadResponse, CsError.NotSupported);
+        if (result.Mistakes.Count > 0)
+            return FailReload(CsError.InvalidParam, result.Mistakes.Select(static error => $"line {error.Line}: {error.Message}"));
+        if (!await check.TryAcceptAsync())
+            return FailReload(
+                CsError.NotSupported,
+                [
+                    .. check.Unapplied.Select(static change => $"corosync.conf {change.Describe()}"),
+                    "the cluster does not run from that file, so make the change with mbr (mbr explain corosync-conf-ignored)",
+                ]);
+        store.Replace([ReloadErrorKey], new Dictionary<string, CmapValue>());
+        return new IpcMessage(ReloadResponse);
+    }
+
+    private IpcMessage FailReload(CsError error, IEnumerable<string> reasons)
+    {
+        var message = string.Join("; ", reasons);
+        BridgeLog.Write($"the configuration was not reloaded: {message}");
+        store.Replace([], new Dictionary<string, CmapValue> { [ReloadErrorKey] = CmapValue.Of(message) });
+        return new IpcMessage(ReloadResponse, error);
     }
 }
