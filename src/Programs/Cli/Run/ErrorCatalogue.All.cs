@@ -15,7 +15,7 @@ internal static partial class ErrorCatalogue
         PermissionDenied, NotFound, Unsupported, InvalidDaemonState, TemporarilyUnavailable, DaemonFailed, InvalidResponse, LeaveTimedOut,
         ResourceWaitTimedOut, ResourceTargetNotReached, ResourcesUnsupported, ReloadTimedOut, InvalidConfiguration, DaemonReloadsKeysOnly,
         ReloadRefused, ResourceGroupsNotMoved, LockLost, CommandNotStarted, LockNotHeld,
-        PowerWaitTimedOut, PowerStateNotReached, FenceDevicesUnresponsive, FencingUnsupported, ServerWaitTimedOut,
+        PowerWaitTimedOut, PowerStateNotReached, FenceDevicesUnresponsive, FencingUnsupported, ServerWaitTimedOut, ReloadOfPendingEdit,
         SlowReaderDisconnected, SendFailed, StreamEnded, Interrupted, GroupReaderDisconnected, GroupJoinRefused,
         FileExists, CannotWriteFile, CannotReadFile, BadKeyFile, OutputFailed, ImportFailed, CannotEditConfiguration,
         ConfigurationEditRejected, FileChangedConcurrently, CaCertificateNotValid,

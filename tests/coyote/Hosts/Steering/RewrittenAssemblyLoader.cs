@@ -17,7 +17,7 @@ internal sealed class RewrittenAssemblyLoader : AssemblyLoadContext
     private static readonly string[] AssemblyNames =
     [
         "membershipd", "Membership.Client", "Membership.Grpc", "Membership.Grpc.Server", "Membership.Proto", "Membership.Requests",
-        "Membership.Web", "Membership.Exploration.Hosts",
+        "Membership.Web", "Membership.Configuration", "Membership.Exploration.Hosts",
     ];
 
     private static readonly Lazy<RewrittenAssemblyLoader> Loaded = new(static () => new RewrittenAssemblyLoader());

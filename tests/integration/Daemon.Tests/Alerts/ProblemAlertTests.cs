@@ -148,7 +148,7 @@ public sealed class ProblemAlertTests
         var kinds = ProblemKind.All.Where(static kind => kind.Levels.Any(static level => level != ProblemSeverity.Note));
 
         Assert.All(kinds, static kind => Assert.All((string[])["db", "db:n2"], subject =>
-            Assert.Matches(@"\A(?!problem )[A-Za-z0-9 ,()]+ \(warning\)\z", Describe(kind.FormatId(subject)))));
+            Assert.Matches(@"\A(?!problem )[A-Za-z0-9 ,.()]+ \(warning\)\z", Describe(kind.FormatId(subject)))));
         Assert.Equal("the copy of db on n2 has failed (warning)", Describe("copy-failed:db@n2"));
         Assert.Equal("problem of-a-newer-release:db (warning)", Describe("of-a-newer-release:db"));
 
