@@ -1,6 +1,5 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2154  # record.sh sets "record_file"
-# shellcheck disable=SC2034  # stages.sh reads "stale_stages"
 # "./test.sh system" and "./test.sh deep": runs parts of a slow tier, and records each pass.
 #
 # A tier has an array TIER_parts, a function TIER_PART for each part, and a function prepare_TIER that builds what the given parts need.
@@ -26,7 +25,7 @@ run_slow_tier() {
         echo "== the $tier part whose last pass is oldest: $1"
     fi
     commit=$(describe_commit)
-    [[ -z $programs ]] || results+=-$1 stale_stages=()
+    [[ -z $programs ]] || results+=-$1
     begin_run "$tier" "$([[ $tier == deep ]] && echo $((SRANDOM % 1000000000)) || echo 1)"
     if "prepare_$tier" "$@"; then
         for part; do

@@ -5,14 +5,13 @@
 # .build/stage-NAME.log.
 
 results=$PWD/.build/test-results
-stale_stages=(.build/stage-*)
 passed=0 failed=0 skipped=0 failures=()
 
 # begin_run DEPTH SEED: tests read both from the environment. A seed that the caller has set wins.
 begin_run() {
     export MEMBERSHIP_TEST_DEPTH=$1 MEMBERSHIP_TEST_SEED=${MEMBERSHIP_TEST_SEED:-$2}
     [[ $MEMBERSHIP_TEST_SEED =~ ^[0-9]{1,9}$ ]] || { echo "MEMBERSHIP_TEST_SEED must be a number of at most nine digits" >&2; exit 64; }
-    rm -rf "${stale_stages[@]}" "$results"
+    rm -rf "$results"
     mkdir -p "$results" || exit 73
     echo "== MEMBERSHIP_TEST_SEED=$MEMBERSHIP_TEST_SEED"
 }
