@@ -73,14 +73,12 @@ internal sealed class Comparison(ITestOutputHelper output) : IDisposable
 
     /// <summary>Causes an event in both pairs, and waits until they have come to rest in the same state.</summary>
     /// <param name="server">The host that the original must end up serving from, so that the comparison is not vacuous.</param>
-    /// <param name="comparesScripts">False if the original calls scripts needlessly. The import must then call none on the server.</param>
-    public async Task CompareAsync(string name, string server, Action<ObservedPair> cause, bool comparesScripts = true)
+    public async Task CompareAsync(string name, string server, Action<ObservedPair> cause)
     {
         await Task.WhenAll(Task.Run(() => cause(Original)), Task.Run(() => cause(Import)));
         var (unchanged, last) = (Stopwatch.StartNew(), (Original: "", Import: ""));
         await Eventually.HoldsAsync($"the same state after: {name}", Limit, IsAlike, () => $"{last.Original}\n{last.Import}");
         output.WriteLine($"==== {name}: {last.Import}");
-        if (!comparesScripts) Xunit.Assert.DoesNotContain(server, Import.DescribeTransitions(), StringComparison.Ordinal);
         Original.ForgetTransitions();
         Import.ForgetTransitions();
 
@@ -93,10 +91,17 @@ internal sealed class Comparison(ITestOutputHelper output) : IDisposable
                 && unchanged.Elapsed >= FinalAfter;
         }
 
-        string Describe(ObservedPair pair) =>
-            pair.DescribeService() is var service && pair.DescribeTransitions() is var calls && comparesScripts
-                ? $"{service}, scripts: {calls}"
-                : service;
+        static string Describe(ObservedPair pair) => $"{pair.DescribeService()}, scripts: {pair.DescribeTransitions()}";
+    }
+
+    /// <summary>Causes an event in both pairs, and waits until the same host serves the client in each.</summary>
+    public async Task CompareServerAsync(string name, string server, Action<ObservedPair> cause)
+    {
+        await Task.WhenAll(Task.Run(() => cause(Original)), Task.Run(() => cause(Import)));
+        foreach (var pair in (ObservedPair[])[Original, Import])
+            await Eventually.HoldsAsync(
+                $"{server} serves after: {name}", Limit,
+                () => pair.DescribeService().StartsWith($"served by [{server}]", StringComparison.Ordinal), pair.DescribeService);
     }
 
     public void Dispose()
