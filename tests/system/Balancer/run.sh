@@ -300,16 +300,16 @@ test_move() {
 
 # With such a rule, the kernel's reverse path filter would find the balancer's blackhole for every client.
 test_port_rule() {
-    local filter
+    local filter all='s11=[0-9]+ s12=[0-9]+( s13=[0-9]+)?'    # an earlier test adds a server
     move_to n3
     filter=$(at n3 sysctl -n net.ipv4.conf.all.rp_filter)
     at n3 sysctl -qw net.ipv4.conf.all.rp_filter=2
     at n3 ip rule add ipproto tcp dport 25 table 7
     await prints '' at n3 ip rule list priority 1
-    prints 's11=20 s12=20' ask tcp "$web" 81 40
+    prints "$all" ask tcp "$web" 81 40
     at n3 ip rule delete table 7
     await prints '.*blackhole.*' at n3 ip rule
-    prints 's11=20 s12=20' ask tcp "$web" 81 40
+    prints "$all" ask tcp "$web" 81 40
     at n3 sysctl -qw "net.ipv4.conf.all.rp_filter=$filter"
 }
 

@@ -97,7 +97,7 @@ public sealed partial class MovingTests(ITestOutputHelper output)
         Task.Run(() => TestFailuresWithWitnessAsync(new ResourceGroup("node1", VirtualIp, "httpd"))),
         Task.Run(() =>
             TestFailuresWithWitnessAsync(
-                new ResourceGroup("node1", VirtualIp, "mysql"), new ResourceGroup("node2", "10.0.0.101", "ldap", "cyrus"))));
+                new ResourceGroup("node1", VirtualIp, "orders"), new ResourceGroup("node2", "10.0.0.101", "ldap", "cyrus"))));
 
     private async Task TestFailuresWithWitnessAsync(params ResourceGroup[] groups)
     {
