@@ -16,12 +16,13 @@ public sealed class GatewayImportTests : IDisposable
     [InlineData("use_vmac\nvirtual_ipaddress { 10.1.0.100 dev eth1 }", "interface: 'eth1', same_node_as")]
     [InlineData("use_vmac\nvirtual_router_id 0", "use_vmac: not imported")]
     [InlineData(
-        "virtual_routes { default via fe80::9 dev eth1 }", "type: route, to: '::/0', via: 'fe80::9', interface: 'eth1', same_node_as: 'V'")]
+        "virtual_routes { default via fe80::9 dev eth1 }",
+        "type: route, to: '::/0', via: 'fe80::9', interface: 'eth1', metric: 1023, same_node_as: 'V'")]
     [InlineData(
         "virtual_routes { src 10.0.0.100 10.2.0.9 gw 10.0.0.9 table 7 }",
         "source: '10.0.0.100', to: '10.2.0.9/32', via: '10.0.0.9', table: 7")]
     [InlineData("use_vmac\nvirtual_routes { 10.2.0.0/16 via 10.0.0.9 dev vrrp.51 }", "to: '10.2.0.0/16', via: '10.0.0.9', same_node_as")]
-    [InlineData("use_vmac gw\nvirtual_routes { default via fe80::9 dev gw }", "via: 'fe80::9', interface: 'eth0', same_node_as")]
+    [InlineData("use_vmac gw\nvirtual_routes { default via fe80::9 dev gw }", "via: 'fe80::9', interface: 'eth0', metric: 1023")]
     [InlineData("use_vmac gw\ntrack_interface { gw }", "mac: '00:00:5e:00:01:33', split")]
     [InlineData(
         "virtual_rules { from 10.2.0.0/16 table 7 no_track }",
@@ -128,6 +129,13 @@ public sealed class GatewayImportTests : IDisposable
     [Fact]
     public async Task Startup_delay_prolongs_the_wait_for_the_other_node() => Assert.Contains(
         "start_wait: 33609ms", await _harness.ImportAsync("global_defs { vrrp_startup_delay 30 }\n" + Instance("")),
+        StringComparison.Ordinal);
+
+    [Fact]
+    public async Task Startup_delay_also_delays_the_failback() => Assert.Contains(
+        "failback: after 30s",
+        await _harness.ImportAsync(
+            "global_defs { vrrp_startup_delay 30 }\n" + Instance("state MASTER\nunicast_src_ip 10.0.0.1")),
         StringComparison.Ordinal);
 
     private static string Instance(string lines) =>

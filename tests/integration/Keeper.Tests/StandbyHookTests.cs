@@ -56,6 +56,48 @@ public class StandbyHookTests
         await ExpectAsync(keeper, "master", "fault", "backup", "fault", "master");
     }
 
+    [Fact]
+    public async Task Recovery_is_announced_also_without_a_command_for_the_fault()
+    {
+        await using var keeper = await KeeperHarness.StartAsync();
+        await using var daemon = await keeper.ConnectDaemonAsync();
+        var settings = $$"""{"stopped":["/bin/sh","-c","echo backup >>{{keeper.Directory}}/told"],"on_standby":true,"is_detached":true}""";
+        async Task ReportAsync(HookCondition condition) =>
+            await daemon.Connection.SendAsync(new KeeperCommand.SetHookCondition("web", settings, condition), CancellationToken.None);
+        await ReportAsync(HookCondition.Standby);
+        await ExpectAsync(keeper, "backup");
+
+        await ReportAsync(HookCondition.Faulted);
+        await Eventually.HoldsAsync("the fault", WaitTimeout, () =>
+            Directory.GetFiles(keeper.Directory, "hooks.json", SearchOption.AllDirectories).Select(File.ReadAllText)
+                .Any(static text => text.Contains("true", StringComparison.Ordinal)));
+        await ReportAsync(HookCondition.Standby);
+
+        await ExpectAsync(keeper, "backup", "backup");
+    }
+
+    [Fact]
+    public async Task Next_keeper_waits_for_a_command_that_its_predecessor_has_started()
+    {
+        await using var keeper = await KeeperHarness.StartAsync();
+        var pause = Path.Combine(keeper.Directory, "pause");
+        await File.WriteAllTextAsync(pause, "");
+        await using (var daemon = await keeper.ConnectDaemonAsync())
+        {
+            await daemon.Connection.SendAsync(Report(keeper, HookCondition.Faulted), CancellationToken.None);
+            await Eventually.HoldsAsync("the fault", WaitTimeout, () => File.Exists($"{pause}.seen"));
+        }
+
+        await keeper.KillKeeperAsync();
+        await keeper.StartKeeperAsync();
+        await using var next = await keeper.ConnectDaemonAsync();
+        await next.StartResourceAsync("web", 2, FormatSettings(keeper), type: "hook");
+        await PassTimeAsync(next, 3);
+        File.Delete(pause);
+
+        await ExpectAsync(keeper, "fault", "master");
+    }
+
     /// <summary>Runs another hook to its end, which a command that should wait would overtake.</summary>
     private static async Task PassTimeAsync(FakeDaemonConnection daemon, ulong number)
     {

@@ -16,6 +16,9 @@ internal static class KeepalivedRouteReader
         {
             if (macDevices.FindParent(settings.GetValueOrDefault("interface")) is { } parent && ImportRules.IsValidInterfaceName(parent))
                 notes.Add(line.CreateNote(ImportNoteSeverity.Difference, ReplaceMacDevice(settings, parent)));
+            if (settings["to"] == "::/0" && settings.TryAdd("metric", "1023"))
+                notes.Add(line.CreateNote(
+                    ImportNoteSeverity.Difference, "it gets the metric 1023, and so goes in front of a host's default route with 1024"));
             return new ImportedRoute(line.Origin, [.. settings.Select(static each => (each.Key, Format(each.Key, each.Value)))]);
         }
         notes.Add(ImportNote.At(

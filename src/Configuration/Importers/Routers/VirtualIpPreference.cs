@@ -65,7 +65,7 @@ internal sealed class VirtualIpPreferenceResolver
             .Select(each => (Node: FindNodeByAddress(each.Router!.SourceAddress) ?? each.Owner, each.Host, Router: each.Router!))
             .DistinctBy(static each => each.Node);
 
-    private static VirtualIpPreference ResolveFromSingleFile(string node, VirtualRouter router, List<ImportNote> notes)
+    private VirtualIpPreference ResolveFromSingleFile(string node, VirtualRouter router, List<ImportNote> notes)
     {
         var preference = new VirtualIpPreference(router.StartsAsMaster is true ? [node] : [], FormatFailback(router));
         if (router.PriorityText is { } rank)
@@ -78,10 +78,11 @@ internal sealed class VirtualIpPreferenceResolver
         return preference;
     }
 
-    private static string FormatFailback(VirtualRouter router) =>
+    /// <summary>During its startup delay, a node does not preempt either.</summary>
+    private string FormatFailback(VirtualRouter router) =>
         !router.Preempts ? "never"
-        : router.PreemptDelay >= TimeSpan.FromSeconds(1)
-            ? string.Create(CultureInfo.InvariantCulture, $"after {(int)router.PreemptDelay.TotalSeconds}s")
+        : (int)(router.PreemptDelay + _hosts.Max(static host => host.StartupDelay)).TotalSeconds is > 0 and var seconds
+            ? string.Create(CultureInfo.InvariantCulture, $"after {seconds}s")
         : "always";
 
     private string? FindNodeByAddress(IPAddress? address) =>

@@ -10,7 +10,9 @@ namespace Membership.Keeper.Hooks;
 internal sealed class HookNotifier(KeeperServices services)
 {
     private readonly Lock _gate = new();
-    private readonly DetachedStops _stops = new(services.Time);
+    private readonly DetachedStops _stops = new(
+        services.Time,
+        new(Path.Join(services.Directory, "stops.json"), static () => BootScopedJsonContext.Default.HookStops, services.Log));
     private readonly Dictionary<string, Reported> _reported = new(StringComparer.Ordinal);
     private readonly HashSet<string> _held = new(StringComparer.Ordinal);
     private readonly BootScopedFile<Dictionary<string, bool>> _file =
@@ -51,7 +53,7 @@ internal sealed class HookNotifier(KeeperServices services)
         lock (_gate)
         {
             _held.Remove(hook);
-            var isFaulted = _reported.GetValueOrDefault(hook)?.Condition == HookCondition.Faulted && commands?.Settings.Faulted is not null;
+            var isFaulted = _reported.GetValueOrDefault(hook)?.Condition == HookCondition.Faulted;
             start = commands is null ? null : Reserve(hook, commands, isFaulted);
         }
 
@@ -72,11 +74,11 @@ internal sealed class HookNotifier(KeeperServices services)
         {
             var settings = reported.Commands.Settings;
             if (_held.Contains(hook) || !ReferenceEquals(reported, _reported[hook])) return;
-            var isFaulted = reported.Condition == HookCondition.Faulted && settings.Faulted is not null;
+            var isFaulted = reported.Condition == HookCondition.Faulted;
             if (IsAnnounced(hook, isFaulted) || !(isFaulted || reported.Condition == HookCondition.Standby)) return;
-            if (!isFaulted && !settings.OnStandby)
+            if (isFaulted ? settings.Faulted is null : !settings.OnStandby)
             {
-                Record(hook, isFaulted: false);
+                Record(hook, isFaulted);
                 return;
             }
 
@@ -94,7 +96,8 @@ internal sealed class HookNotifier(KeeperServices services)
         _stops.Add(hook, exited.Task.Unwrap());
         return () =>
         {
-            var running = commands.RunDetachedAsync(isFaulted ? HookEvent.Faulted : HookEvent.Stopped);
+            var kind = isFaulted && commands.Settings.Faulted is not null ? HookEvent.Faulted : HookEvent.Stopped;
+            var running = commands.RunDetachedAsync(kind);
             running.LogOnFailure($"waiting for a command of {hook}");
             exited.SetResult(running);
         };

@@ -52,4 +52,5 @@ internal sealed record BootScoped<T>(string Boot, T Content);
 [JsonSerializable(typeof(BootScoped<KeeperCommand.SetClusterState>), TypeInfoPropertyName = "Cluster")]
 [JsonSerializable(typeof(BootScoped<Dictionary<string, StoredAttribute>>), TypeInfoPropertyName = "Attributes")]
 [JsonSerializable(typeof(BootScoped<Dictionary<string, bool>>), TypeInfoPropertyName = "FaultedHooks")]
+[JsonSerializable(typeof(BootScoped<Dictionary<string, long>>), TypeInfoPropertyName = "HookStops")]
 internal sealed partial class BootScopedJsonContext : JsonSerializerContext;

@@ -8,7 +8,7 @@ namespace Membership.Daemon.Keeper;
 /// <summary>Decides whether this node is a standby or faulted, for each hook that has a command for that.</summary>
 internal static class HookConditions
 {
-    /// <param name="probes">This node's <see cref="ProbeFailureTracker.FailedProbes"/>, which it also has without a quorum.</param>
+    /// <param name="probes">This node's <see cref="ProbeFailureTracker.ConfirmedProbes"/>, which it also has without a quorum.</param>
     public static IEnumerable<KeeperCommand.SetHookCondition> List(FailoverState state, NodeId self, IReadOnlyList<string> probes)
     {
         var hooks = state.Resources

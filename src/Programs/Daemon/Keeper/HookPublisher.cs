@@ -20,7 +20,7 @@ internal sealed class HookPublisher(
         await _sendingSlot.Writer.WriteAsync(true, cancellationToken);
         try
         {
-            var (current, probes) = (states.Current, status.FailedProbes);
+            var (current, probes) = (states.Current, status.ConfirmedProbes);
             if (current is not { } published || (published.Revision, probes) == _seen) return;
             _seen = (published.Revision, probes);
             var conditions = HookConditions.List(published.State, self, probes).DistinctBy(static each => each.Name)

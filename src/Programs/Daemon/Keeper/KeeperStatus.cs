@@ -21,7 +21,7 @@ internal sealed class KeeperStatus(KeeperLease lease)
     public KeeperEvent.WatchdogStatus? Watchdog { get; set; }
 
     /// <summary>The verdicts of this node's probes, as <see cref="ProbeScheduler"/> has last reported them.</summary>
-    public IReadOnlyList<string> FailedProbes { get; set; } = [];
+    public IReadOnlyList<string> ConfirmedProbes { get; set; } = [];
 
     /// <summary>The connected keeper has failed the handshake, because it is too old.</summary>
     public bool IsRefused

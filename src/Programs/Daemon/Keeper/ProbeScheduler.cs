@@ -77,8 +77,10 @@ internal sealed class ProbeScheduler(
             outcomes.Add((probe, fails));
         }
 
-        if (!_tracker.ApplyProbeResults(outcomes)) return;
-        var failed = status.FailedProbes = _tracker.FailedProbes;
+        var hasChanged = _tracker.ApplyProbeResults(outcomes);
+        status.ConfirmedProbes = _tracker.ConfirmedProbes;
+        if (!hasChanged) return;
+        var failed = _tracker.FailedProbes;
         await host.InvokeAsync(loop => loop.Node.OnProbes(loop.Now, failed, loop), cancellationToken);
     }
 

@@ -47,6 +47,19 @@ public class ProbeTests
         Assert.Equal([probe], tracker.FailedProbes);
     }
 
+    [Fact]
+    public void Probe_that_fails_from_the_start_is_a_fault_for_hooks_only_after_its_fall()
+    {
+        var tracker = new ProbeFailureTracker();
+        var probe = new Failover.ResourceProbe(["a"]) { Weight = Failover.ResourceProbe.RequiredWeight, Fall = 2 }.ToString();
+
+        tracker.ApplyProbeResults([(probe, true)]);
+        Assert.Empty(tracker.ConfirmedProbes);
+
+        tracker.ApplyProbeResults([(probe, true)]);
+        Assert.Equal([probe], tracker.ConfirmedProbes);
+    }
+
     [Theory]
     [InlineData(true, 2)]
     [InlineData(false, 1)]
