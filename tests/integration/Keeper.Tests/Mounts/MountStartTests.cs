@@ -40,7 +40,7 @@ public class MountStartTests
             (bed.Settings(""","options":["bind"]""", bed.Image), "is not a directory"),
             (bed.Settings(""","options":["no-such-option"]"""), "mount exited with code 32: mount: "),
             (bed.Settings().Replace("mount point", "link/etc", StringComparison.Ordinal), "contains a symbolic link; set at: /etc"),
-            (bed.Settings().Replace("mount point", "image", StringComparison.Ordinal), "cannot access the mount point"),
+            (bed.Settings().Replace("mount point", "image", StringComparison.Ordinal), "image is a file"),
             (bed.Settings().Replace(bed.At, "/", StringComparison.Ordinal), "at must be a normalized absolute path other than /"),
             (bed.Settings().Replace(bed.At, bed.Keeper.Directory, StringComparison.Ordinal), "contains the keeper's directory"),
         ];
