@@ -58,10 +58,13 @@ internal static class ExtendedThreeNodeFaultScenarios
             "a clock is an hour ahead",
             RunOn(
                 "n3",
-                $"mkdir {SystemdDropInDirectory}; echo '{ClockSkewSource}' | gcc -shared -fPIC -o /usr/sbin/ahead.so -x c -; "
+                $"echo '{ClockSkewSource}' | gcc -shared -fPIC -o /usr/sbin/ahead.so -x c -; "
                 + $"printf '[Service]\\nEnvironment=LD_PRELOAD=/usr/sbin/ahead.so\\n' >{SystemdDropInDirectory}/clock.conf; "
                 + $"{RestartDaemonCommand}"),
-            "clock of n3", "ahead") { ManualRepair = RunOn("n3", $"rm -r {SystemdDropInDirectory}; {RestartDaemonCommand}") },
+            "clock of n3", "ahead")
+            {
+                ManualRepair = RunOn("n3", $"rm {SystemdDropInDirectory}/clock.conf; {RestartDaemonCommand}"),
+            },
     ];
 
     /// <summary>Faults of services, and forgotten operator commands.</summary>
