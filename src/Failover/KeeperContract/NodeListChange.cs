@@ -1,6 +1,6 @@
 namespace Membership.KeeperContract;
 
-/// <summary>What corosync.conf has changed about a node. The names are part of <see cref="BridgeTieProtocol"/>.</summary>
+/// <summary>The kind of change to a node in corosync.conf. The names are part of <see cref="BridgeTieProtocol"/>.</summary>
 public enum NodeListChangeKind { Added, Removed, Name, Links, Votes }
 
 /// <summary>A change to the node list of corosync.conf that the cluster's configuration lacks.</summary>

@@ -13,7 +13,7 @@ public enum KeyScope
     FullRestart,
 }
 
-/// <summary>Where a running daemon gets the value of a key.</summary>
+/// <summary>The source of a key's value in a running daemon.</summary>
 public enum KeySource
 {
     /// <summary>From the configuration on which the members have agreed.</summary>

@@ -2,7 +2,7 @@ using Membership.Settings;
 
 namespace Membership.Configuration;
 
-/// <summary>Where a starting daemon finds its configuration file.</summary>
+/// <summary>The source of a starting daemon's configuration file.</summary>
 public enum StartSource
 {
     /// <summary>In the configuration directory.</summary>

@@ -60,7 +60,7 @@ internal sealed class RouteResource(RouteSettings settings, InterfaceMonitor int
     public void ForceStop() => _isExpired = true;
 
     /// <summary>For IPv6, the kernel keeps a route whose source address goes away, and only clears the source.</summary>
-    /// <remarks>The routes are read only after that address has been added anew, because a router can have very many.</remarks>
+    /// <remarks>The routes are read only after that address has been added again, because a router can have very many.</remarks>
     private bool HasLostSource()
     {
         if (settings.Source is not { } text || !text.Contains(':')) return false;

@@ -36,7 +36,7 @@ internal sealed record ProblemFacts(
     /// <summary>The state of the local keeper, or null if this node needs no keeper.</summary>
     public KeeperFacts? Keeper { get; init; }
 
-    /// <summary>What is active, offered and pending on this node, and how an edit is applied.</summary>
+    /// <summary>This node's active, offered and pending configurations, and the command that applies an edit.</summary>
     public ConfigurationState ConfigurationState { get; init; } = new(new(Configuration, Self), Configuration);
 
     /// <summary>A secret file that a resource would need on this node and that does not exist, or null.</summary>

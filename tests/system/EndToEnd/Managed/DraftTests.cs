@@ -3,7 +3,7 @@ using Xunit;
 
 namespace Membership.EndToEnd.Managed;
 
-/// <summary>What a draft and its new settings may do before they are committed and have passed their trial.</summary>
+/// <summary>Tests that a draft has no effect before its commit, and a new health check none before it has passed.</summary>
 [Trait("Depth", "system")]
 public sealed class DraftTests : IAsyncLifetime, IAsyncDisposable
 {
