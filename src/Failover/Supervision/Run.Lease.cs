@@ -24,7 +24,7 @@ public sealed partial class Run
     internal long ExpiryCount { get; private set; }
 
     /// <summary>Whether the run is suspended, and its grace has passed.</summary>
-    internal bool IsOverdue => Now.Ns >= GraceEnd;
+    internal bool IsOverdue => _suspension is not null && Now.Ns >= GraceEnd;
 
     internal int PendingFreezeVerifications { get; private set; }
 

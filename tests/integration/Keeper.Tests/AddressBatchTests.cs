@@ -3,6 +3,7 @@ using System.Net.NetworkInformation;
 using System.Net.Sockets;
 using Membership.Keeper.Addresses;
 using Membership.KeeperContract;
+using Membership.Namespaces;
 
 namespace Membership.Keeper.Tests;
 
@@ -21,6 +22,26 @@ public class AddressBatchTests
         var removals = new AddressAssignment(interfaces, nic, address, 64, TimeProvider.System).ListRemovals();
 
         Assert.Equal([new AddressEntry(nic, address, 64)], removals);
+    }
+
+    [Fact]
+    public async Task Removal_waits_for_an_address_whose_stop_has_been_requested()
+    {
+        var interfaces = new InterfaceMonitor(new InterfaceMemory("/nonexistent", static _ => { }));
+        var time = new ObservedTimeProvider();
+        var remover = new AddressRemover(interfaces, new VirtualMacDevices("/nonexistent", interfaces), time, static _ => { });
+        var (early, late) = (CreateStop("fd98::100"), CreateStop("fd98::101"));
+        remover.Expect(early.Assignment);
+        remover.Expect(late.Assignment);
+
+        var batch = remover.RemoveAsync(early);
+        await Eventually.HoldsAsync("the batch to end or wait", WaitTimeout, () => batch.IsCompleted || !time.DueTimes.IsEmpty);
+
+        Assert.Same(batch, remover.RemoveAsync(late));
+
+        AddressStop CreateStop(string address) => new(
+            new AddressAssignment(interfaces, interfaces.GetByName("lo"), IPAddress.Parse(address), 64, time), Task.CompletedTask,
+            static () => false, Mac: null);
     }
 
     [NetworkFact]

@@ -7,7 +7,7 @@ namespace Membership.Keeper.Addresses;
 
 /// <summary>Announces a virtual IP to its neighbours, and detects and handles other hosts that claim it.</summary>
 /// <param name="isRemoved">Whether an operator has removed the address during a hold.</param>
-[SuppressMessage("Design", "CA1001", Justification = "The semaphore has no wait handle to free. Close disposes _neighbours.")]
+[SuppressMessage("Design", "CA1001", Justification = "Close disposes _neighbours.")]
 internal sealed class AddressAnnouncer(
     IPAddress address, AddressGuardHandle guard, RouterSeat router, ContestedAddresses contested, Func<bool> isRemoved, TimeProvider time,
     Action<string> log)
@@ -62,7 +62,7 @@ internal sealed class AddressAnnouncer(
     /// <summary>How long an address conflict is reported after the other host's last claim.</summary>
     private static readonly TimeSpan ConflictReportDuration = TimeSpan.FromSeconds(5);
 
-    private readonly SemaphoreSlim _mustAnnounce = new(0);
+    private readonly AsyncSignal _mustAnnounce = new(time);
     private NeighbourChannel? _neighbours;   // Null if the interface has no MAC address.
     private volatile ConflictClaim? _latestConflictClaim;    // The latest claim by another host.
     private volatile ConflictClaim? _doubtedClaim;   // The latest claim just after the start.
@@ -86,10 +86,7 @@ internal sealed class AddressAnnouncer(
 
     public void OnAddressConflict(Action callback) => _onConflict = callback;
 
-    public void RequestAnnouncement()
-    {
-        if (_mustAnnounce.CurrentCount == 0) _mustAnnounce.Release();   // Concurrent requests are coalesced into one or two announcements.
-    }
+    public void RequestAnnouncement() => _mustAnnounce.Set();
 
     /// <summary>Announces the address once. The caller must have just checked the lease, because the guard does not filter this.</summary>
     public void AnnounceNow() => SendOrLogFailure(static neighbours => neighbours.AnnounceAddress());
@@ -182,8 +179,10 @@ internal sealed class AddressAnnouncer(
     {
         for (var announcements = 0; ; announcements++)
         {
-            if (await _mustAnnounce.WaitAsync(
-                announcements < AnnouncementDelays.Length ? AnnouncementDelays[announcements] : PeriodicAnnounceInterval, time, stopping))
+            var isRequested = await _mustAnnounce.TryWaitAsync(
+                announcements < AnnouncementDelays.Length ? AnnouncementDelays[announcements] : PeriodicAnnounceInterval, stopping);
+            if (stopping.IsCancellationRequested) return;
+            if (isRequested)
             {
                 announcements = -1;
                 // A conflicting host replies to the probe, which starts the conflict handling. A cached reply must not confirm a claim.
@@ -203,9 +202,8 @@ internal sealed class AddressAnnouncer(
     {
         if (IgnoresClaims || _neighbours is not { } neighbours) return;
         ConflictClaim? unverified = null;
-        while (true)
+        while (await neighbours.WaitForConflictingMacAsync(stopping) is { } claimant)
         {
-            var claimant = await neighbours.WaitForConflictingMacAsync(stopping);
             if (isRemoved() || router.IsYielding || guard.RemainingLeaseMs == 0) continue;
             if (router.IsDisplacing)
             {

@@ -34,15 +34,17 @@ internal sealed class AddressGuardHandle(IPAddress address, AddressGuard guard, 
     /// <summary>Has <see cref="MaintainAsync"/> move the address to the guard of the current lease, which has this expiry count.</summary>
     public void Reopen(long expiryCount) => _nextGuard.Writer.TryWrite(worker.GetGuard(expiryCount));
 
-    /// <summary>Carries out <see cref="Reopen"/> until the kernel rejects an update of the guard, and then throws.</summary>
+    /// <summary>Carries out <see cref="Reopen"/> until it is cancelled, or the kernel rejects an update of the guard.</summary>
     /// <param name="onReopened">Called when the address passes traffic again.</param>
     /// <exception cref="ResourceException">The guard has failed. The message gives the reason.</exception>
     public async Task MaintainAsync(Action onReopened, CancellationToken cancellationToken)
     {
         while (true)
         {
-            var (previous, reopening) = (_guard, _nextGuard.Reader.ReadAsync(cancellationToken).AsTask());
+            var previous = _guard;
+            var reopening = _nextGuard.Reader.ReadAsync(CancellationToken.None).AsTask().WaitAsync(cancellationToken);
             if (await Task.WhenAny(previous.Failed, reopening) != reopening) throw new ResourceException(await previous.Failed);
+            if (reopening.IsCanceled) return;
 
             // The closed guard blocks the address until the next one covers it.
             var next = await reopening;

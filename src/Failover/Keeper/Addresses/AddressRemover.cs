@@ -15,18 +15,32 @@ internal sealed class AddressRemover(InterfaceMonitor interfaces, VirtualMacDevi
     /// <summary>How long a batch waits for further members. Its addresses keep serving meanwhile.</summary>
     private static readonly TimeSpan QuietTime = TimeSpan.FromMilliseconds(5);
 
-    /// <summary>How often late members may prolong that wait.</summary>
+    /// <summary>How often late or expected members may prolong that wait.</summary>
     private const int ExtensionsMax = 40;
 
     private readonly Lock _gate = new();
+    private readonly HashSet<AddressAssignment> _expected = [];
     private List<AddressStop> _joining = [];
     private Task? _batch;   // Null unless a batch still takes members.
+
+    /// <summary>Has the next batch wait for an address. The next node starts a set only when all of it has stopped.</summary>
+    public void Expect(AddressAssignment assignment)
+    {
+        lock (_gate) _expected.Add(assignment);
+    }
+
+    /// <summary>Withdraws <see cref="Expect"/> for an address that stays.</summary>
+    public void Forget(AddressAssignment assignment)
+    {
+        lock (_gate) _expected.Remove(assignment);
+    }
 
     /// <summary>Completes when the batch that the address has joined is done.</summary>
     public Task RemoveAsync(AddressStop stop)
     {
         lock (_gate)
         {
+            _expected.Remove(stop.Assignment);
             _joining.Add(stop);
             return _batch ??= Task.Run(RunBatchAsync);
         }
@@ -58,8 +72,9 @@ internal sealed class AddressRemover(InterfaceMonitor interfaces, VirtualMacDevi
         {
             lock (_gate)
             {
-                if (_joining.Count == known || extensions == ExtensionsMax)
+                if ((_joining.Count == known && _expected.Count == 0) || extensions == ExtensionsMax)
                 {
+                    _expected.Clear();
                     (var stops, _joining, _batch) = (_joining, [], null);
                     return stops;
                 }

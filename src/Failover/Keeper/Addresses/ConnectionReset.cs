@@ -71,17 +71,18 @@ internal sealed class ConnectionReset(IReadOnlyList<AddressAssignment> assignmen
     /// <remarks>A jump to the end of the program accepts a socket, and a jump beyond it rejects one.</remarks>
     private byte[] BuildFilter()
     {
-        byte[] rest = [];
+        var (steps, restLength) = (new Stack<byte[]>(), 0);
         foreach (var address in assignments.Select(static each => each.Address))
         {
             var bytes = address.GetAddressBytes();
             byte[] condition = [GetFamily(address), (byte)(bytes.Length * 8), 0, 0, .. BitConverter.GetBytes(AnyPort), .. bytes];
-            var accept = rest.Length == 0 ? [] : BuildOperation(Jump, OperationBytes, rest.Length + OperationBytes);
+            var accept = restLength == 0 ? [] : BuildOperation(Jump, OperationBytes, restLength + OperationBytes);
             var length = OperationBytes + condition.Length;
-            rest = [.. BuildOperation(MatchesSource, length, length + OperationBytes), .. condition, .. accept, .. rest];
+            steps.Push([.. BuildOperation(MatchesSource, length, length + OperationBytes), .. condition, .. accept]);
+            restLength += steps.Peek().Length;
         }
 
-        return rest;
+        return [.. steps.SelectMany(static step => step)];
     }
 
     private static byte[] BuildOperation(byte code, int skippedIfTrue, int skippedElse) =>

@@ -38,10 +38,10 @@ internal sealed class IpResource : IResource, IHoldsAddress, ISchedulesChecks, I
     private readonly RunContext _run;
     private readonly Action<string> _log;
     private readonly TimeProvider _time;
-    private readonly SemaphoreSlim _healthChanged = new(0);
+    private readonly AsyncSignal _healthChanged;
     private readonly CancellationTokenSource _stopping = new();
     private readonly TaskCompletionSource<string> _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private AddressAssignment? _assignment;   // Set once the address may be configured.
+    private volatile AddressAssignment? _assignment;   // Set once the address may be configured.
     private bool _isGuarded;
     private bool _usesMacDevice;
     private bool _wasLeftToOperator;   // The address or its link was lost during a hold.
@@ -52,7 +52,7 @@ internal sealed class IpResource : IResource, IHoldsAddress, ISchedulesChecks, I
     /// <param name="guard">Creates the handle to the nftables guard for an address.</param>
     public IpResource(RunContext run, AddressServices services, Func<IPAddress, AddressGuardHandle> guard)
     {
-        (var record, _time, _run) = (run.Record, run.Time, run);
+        (var record, _time, _run, _healthChanged) = (run.Record, run.Time, run, new AsyncSignal(run.Time));
         var settings = IpSettings.Parse(record.Settings);
         ((_address, _prefixLength), _interfaceName) = (settings.GetAddress(), settings.Interface);
         (_interfaces, _listenerPool, _macDevices, var routers, var contested, _batcher, _remover) = services;
@@ -164,12 +164,13 @@ internal sealed class IpResource : IResource, IHoldsAddress, ISchedulesChecks, I
     public async Task<HealthCheckResult> CheckHealthAsync(CancellationToken cancellationToken)
     {
         // After a hold, WatchInterfaceAsync either finds the address intact or ends the resource.
-        while (_health.Health != Health.Healthy && !_hold.IsSet) await _healthChanged.WaitAsync(cancellationToken);
+        while (_health.Health != Health.Healthy && !_hold.IsSet)
+            await _healthChanged.WaitAsync(Timeout.InfiniteTimeSpan, cancellationToken);
         return _health;
     }
 
     public Task WaitForNextCheckAsync(TimeSpan interval, TimeProvider time, CancellationToken cancellationToken) =>
-        _healthChanged.WaitAsync(cancellationToken);
+        _healthChanged.TryWaitAsync(Timeout.InfiniteTimeSpan, cancellationToken);
 
     public string? AddressConflict => _announcer.AddressConflict;
 
@@ -182,6 +183,11 @@ internal sealed class IpResource : IResource, IHoldsAddress, ISchedulesChecks, I
     public void OnBackup(Action<string> callback) => _onBackup = callback;
 
     public void AnnounceAddress() => _announcer.RequestAnnouncement();
+
+    public void OnStopRequested()
+    {
+        if (_assignment is { } assignment) _remover.Expect(assignment);
+    }
 
     public bool HasPrerequisites
     {
@@ -240,6 +246,7 @@ internal sealed class IpResource : IResource, IHoldsAddress, ISchedulesChecks, I
     /// <remarks>The address stays, and no longer depends on the lease.</remarks>
     public async Task AbandonAsync()
     {
+        if (_assignment is { } assignment) _remover.Forget(assignment);
         await StopMonitoringAsync();
         if (_isGuarded) _interfaces.UnmarkVirtual(_address);
         if (_isGuarded) await _guard.RemoveAsync();
@@ -265,6 +272,7 @@ internal sealed class IpResource : IResource, IHoldsAddress, ISchedulesChecks, I
     }
 
     /// <param name="takenAt">The timestamp at which the address was added, or null if a previous keeper added it.</param>
+    /// <remarks>The usual waits of these tasks end without an exception, because thousands of them would delay the move of a set.</remarks>
     private void StartMonitoring(AddressAssignment assignment, long? takenAt) => _monitoringTask = Task.WhenAll(
         Task.Run(() => RunAsync(() => _guard.MaintainAsync(AnnounceAddress, _stopping.Token))),
         Task.Run(() => RunAsync(() => WatchInterfaceAsync(assignment))),
@@ -332,7 +340,8 @@ internal sealed class IpResource : IResource, IHoldsAddress, ISchedulesChecks, I
     {
         while (_mac is not null && _guard.Mac is { Interface: var parent })
         {
-            await Task.Delay(KernelSettingsInterval, _time, _stopping.Token);
+            await Task.Delay(KernelSettingsInterval, _time, _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (_stopping.IsCancellationRequested) return;
             if (!_hold.IsSet && _macDevices.RestoreSettings(_mac, parent) is [_, ..] restored)
                 _log($"restored {string.Join(", ", restored)} after another program changed that");
         }
@@ -348,7 +357,7 @@ internal sealed class IpResource : IResource, IHoldsAddress, ISchedulesChecks, I
     {
         if (health == _health) return;
         _health = health;
-        _healthChanged.Release();
+        _healthChanged.Set();
         if (health.Health == Health.Healthy) AnnounceAddress();
     }
 }

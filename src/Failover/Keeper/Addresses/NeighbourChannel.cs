@@ -106,13 +106,16 @@ internal sealed class NeighbourChannel : IDisposable
         return _claims.Reader.Count > 0;
     }
 
-    /// <summary>Waits until another host claims the address, and returns its MAC address.</summary>
+    /// <summary>Waits until another host claims the address, and returns its MAC address, or null on cancellation.</summary>
     /// <exception cref="ResourceException">The listening socket has failed.</exception>
-    public async Task<string> WaitForConflictingMacAsync(CancellationToken cancellationToken)
+    public async Task<string?> WaitForConflictingMacAsync(CancellationToken cancellationToken)
     {
         while (true)
         {
-            await _claims.Reader.WaitToReadAsync(cancellationToken);   // Throws the exception that the channel was completed with.
+            Task claimed = _claims.Reader.WaitToReadAsync(CancellationToken.None).AsTask();
+            await claimed.WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (cancellationToken.IsCancellationRequested) return null;
+            await claimed;   // Throws the exception that the channel was completed with.
             if (TakeConflictingMac() is { } claimant) return claimant;
         }
     }

@@ -50,6 +50,9 @@ internal interface IHoldsAddress
     /// Announces the address again, because clients may have learned another location. Thread-safe, non-blocking and valid at any time.
     /// </summary>
     void AnnounceAddress();
+
+    /// <summary>Called when the stop has been requested, before it is saved and begins. Thread-safe and non-blocking.</summary>
+    void OnStopRequested();
 }
 
 /// <summary>A resource that decides when its next health check is worthwhile.</summary>

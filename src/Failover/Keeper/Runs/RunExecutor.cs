@@ -120,7 +120,11 @@ internal sealed partial class RunExecutor(
 
     public void EndWait() => _waitEnd?.TrySetResult();
 
-    public void Cancel() => _cancellation = _cancelled.CancelAsync();
+    public void Cancel()
+    {
+        if (run.IsStopRequested) _address?.OnStopRequested();
+        _cancellation = _cancelled.CancelAsync();
+    }
 
     public void SetHold(bool isOnHold) => hold.Set(isOnHold);
 

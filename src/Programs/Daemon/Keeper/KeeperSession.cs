@@ -287,8 +287,9 @@ internal sealed class KeeperSession(
         {
             while (await commands.WaitToReadAsync(cancellationToken))
             {
-                // The ring thread may still be queuing the other starts of the same decision.
-                if (commands.TryPeek(out var first) && first is KeeperCommand.Start) await AwaitEndOfInputAsync(cancellationToken);
+                // The ring thread may still be queuing the other starts or stops of the same decision.
+                if (commands.TryPeek(out var first) && first is KeeperCommand.Start or KeeperCommand.Stop)
+                    await AwaitEndOfInputAsync(cancellationToken);
                 List<KeeperCommand> batch = [];
                 while (commands.TryRead(out var command))
                 {
