@@ -18,6 +18,7 @@ public static unsafe partial class FileCalls
     public const int CloseOnExec = 0x80000;
     public const int PathOnly = 0x200000;
     public const uint MemoryFileCloseOnExec = 1;
+    public const int UnmountLazily = 2;
 
     public const int LockExclusive = 2;
     public const int LockNonblocking = 4;
@@ -183,6 +184,9 @@ public static unsafe partial class FileCalls
 
     [LibraryImport("libc", EntryPoint = "statvfs", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     public static partial int StatFileSystem(string path, out FileSystemState state);
+
+    [LibraryImport("libc", EntryPoint = "umount2", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
+    public static partial int Unmount(string path, int flags);
 
     [LibraryImport("libc", EntryPoint = "openat", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     public static partial int OpenAt(int directory, string path, int flags, uint mode);

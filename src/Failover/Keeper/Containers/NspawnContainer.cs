@@ -46,6 +46,7 @@ internal sealed class NspawnContainer : IResource, IChangesChecks, IContinuesPro
             await ShutDownAsync(TimeSpan.FromMilliseconds(_run.Record.StopTimeoutMs), cancellationToken);
         }
 
+        RemoveLeftoverMounts();
         _supervisor = CreateSupervisor(await Task.Run(BuildCommand, cancellationToken).WaitAsync(cancellationToken));
         if (_isForceStopped) throw new ResourceException("the lease expired before the container could be started");
         await _supervisor.StartAsync(cancellationToken);
@@ -79,6 +80,7 @@ internal sealed class NspawnContainer : IResource, IChangesChecks, IContinuesPro
     {
         await ShutDownAsync(timeout, CancellationToken.None);
         await _supervisor.StopAsync(TimeSpan.Zero);
+        RemoveLeftoverMounts();
     }
 
     public IReadOnlyList<ControlGroup> FindCgroupsToFreeze() => _supervisor.FindCgroupsToFreeze();
@@ -99,6 +101,15 @@ internal sealed class NspawnContainer : IResource, IChangesChecks, IContinuesPro
         bool MustKill() => _isForceStopped || _run.Time.GetElapsedTime(requestedAt) >= timeout;
         if (!MustKill()) _processes.Terminate();
         await _processes.WaitUntilGoneAsync(MustKill).WaitAsync(cancellationToken);
+    }
+
+    /// <summary>A systemd-nspawn that was killed leaves a mount behind, over which the next one refuses to start.</summary>
+    private void RemoveLeftoverMounts()
+    {
+        foreach (var path in MountTable.Read().Entries.Select(static mount => mount.MountPoint).Where(_machine.IsSocketDirectory))
+        {
+            if (FileCalls.Unmount(path, FileCalls.UnmountLazily) != 0) _run.Log($"cannot unmount {path}: {Libc.Describe(Libc.Errno)}");
+        }
     }
 
     /// <summary>The processes that set up the container have the name of systemd-nspawn, or one in parentheses.</summary>

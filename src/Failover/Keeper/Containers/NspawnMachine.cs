@@ -45,6 +45,10 @@ internal sealed partial record NspawnMachine(string Name, string Image)
             ? name == Name
             : (FindOption(commandLine, "--directory", 'D') ?? FindOption(commandLine, "--image", 'i'))?.TrimEnd('/') == Image.TrimEnd('/');
 
+    /// <summary>Returns whether a path is the tmpfs that systemd-nspawn 256 and later mount on the host for this machine.</summary>
+    public bool IsSocketDirectory(string path) =>
+        path == $"/run/systemd/nspawn/unix-export/{Name}" || path == $"/run/systemd/nspawn/{Name}/unix-export";
+
     /// <summary>Finds the value in <c>--machine=a</c>, <c>--machine a</c>, <c>-M a</c>, <c>-Ma</c> or, after flags, <c>-bM a</c>.</summary>
     private static string? FindOption(IReadOnlyList<string> words, string option, char letter)
     {

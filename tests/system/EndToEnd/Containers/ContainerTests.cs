@@ -58,8 +58,9 @@ public sealed partial class ContainerTests(ITestOutputHelper output)
             "n1", "systemd-run -p Delegate=yes systemd-nspawn --register=no --keep-unit -D /var/lib/machines/wiki /usr/bin/sleep 1000");
         await hosts.RunAsync("n1", $"pgrep -x sleep; kill -9 $({Keeper})", isRepeated: true);   // A new keeper scans at once.
         await hosts.RunAsync("n3", "(mbr status --json || true) | grep resource-beside", isRepeated: true);
-        await hosts.RunAsync("n1", "kill $(pgrep -x systemd-nspawn)");
+        await hosts.RunAsync("n1", "kill -9 $(pgrep -x systemd-nspawn) $(pgrep -x sleep)");   // This leaves a mount behind.
         await AssertLeaseExpiryEndsTheServiceAsync(hosts, "n2", successor: "n1");
+        Assert.DoesNotContain("exists already", await hosts.RunAsync("n1", ManualHosts.Log), StringComparison.Ordinal);
     }
 
     [LabFact]
