@@ -32,7 +32,7 @@ internal sealed class HookReader() : ResourceReader(Table)
         new("on_standby", Flag)
         {
             Meaning = "`stopped` also runs when this node becomes a standby without having had the hook: once after the host has booted, "
-                + "and after `faulted` when the probes pass again. A restart of the daemon or keeper runs nothing. Needs `wait: false`.",
+                + "and when failed probes pass again. A restart of the daemon or keeper runs nothing. Needs `wait: false`.",
             Default = false,
         },
         new("run_on", Names)
