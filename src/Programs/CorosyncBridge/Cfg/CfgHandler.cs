@@ -94,7 +94,10 @@ internal sealed class CfgHandler(
         await cluster.RefreshAsync();
         if (result.Mistakes.Count > 0)
             return FailReload(CsError.InvalidParam, result.Mistakes.Select(static error => $"line {error.Line}: {error.Message}"));
-        if (!await check.TryAcceptAsync())
+
+        // A node list from membership.yaml becomes active only after this call, once every member has read it.
+        var isChangeUnderWay = result.Differences.Any(static each => each.What.StartsWith("nodes.", StringComparison.Ordinal));
+        if (!await check.TryAcceptAsync() && !isChangeUnderWay)
             return FailReload(
                 CsError.NotSupported,
                 [
