@@ -59,7 +59,7 @@ internal static class ServiceCluster
             pg_conftool set ssl off
             pg_conftool set shared_buffers 16MB
             echo 'host postgres postgres samenet trust' | tee -a /etc/postgresql/*/main/pg_hba.conf
-            [ {node} = n1 ] || rm -r {PostgresCluster.DataDirectory}
+            [ {node} = n1 ] || rm -r /var/lib/postgresql/{DebianLab.PostgresVersion}/main
             """);
     }
 
