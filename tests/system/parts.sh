@@ -374,8 +374,8 @@ system_install() { run_system_part install '^tests/integration/(Samples|Packages
 # The rpm packages have the files of the Debian packages, and their scriptlets act alike on installation, upgrade and removal.
 system_rpm() { packaging/debian/build.sh && tests/system/Packages/rpm.sh .build/debian; }
 
-# packaging/release.sh builds each package once with its checksum, and a cluster of 0.1.0 upgrades from the apt repository without a
-# failed request.
+# packaging/release.sh builds each package once with its checksum, and clusters of 0.2.0 and 0.1.0 upgrade from the apt repository
+# without a failed request. That of 0.2.0 keeps a replicated dictionary and its checkpoints.
 system_release() { one_test check_release; }
 
 check_release() (
@@ -383,6 +383,7 @@ check_release() (
     trap 'gpgconf --kill all; rm -rf "$GNUPGHOME"' EXIT
     gpg --batch --quiet --passphrase '' --quick-generate-key 'Test key' ed25519 sign 1d || exit 1
     packaging/release.sh --despite-stale-tests --sign 'Test key' || exit 1
+    tests/system/Packages/apt-upgrade.sh .build/release/apt e68b6136 --with-state || exit 1
     tests/system/Packages/apt-upgrade.sh .build/release/apt 4b542a6b || exit 1
     cd .build/release && sha256sum --check --strict --quiet SHA256SUMS || exit 1
     diff <(cut -c 67- SHA256SUMS | sed -E 's/[-_.][0-9].*\.(deb|rpm|gz|nupkg|whl)$/ \1/' | LC_ALL=C sort) - <<END

@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
 # Three hosts of the lab upgrade with apt from a signed repository, while a client sends requests to their virtual IP. Needs root.
-#   apt-upgrade.sh REPOSITORY EARLIER_COMMIT
+#   apt-upgrade.sh REPOSITORY EARLIER_COMMIT [--with-state]
+# With the option, a checkpoint and the replicated dictionary of an application on the earlier SDK must keep their contents.
 set -euo pipefail
-repository=$(realpath "$1") earlier=$2
+repository=$(realpath "$1") earlier=$2 with_state=${3:-}
 here=$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")
 version=$(sed -n '/^Version: /{s///p;q}' "$repository/Packages")
 export LAB=apt$$
@@ -25,6 +26,36 @@ await_health() {
     for host in n1 n2 n3; do await "$host" 'mbr check quorum && mbr check resources'; done
 }
 
+start_application() {
+    local host output=.build/earlier-sdk/$earlier/tests/support/StateApplication/bin/Release/net10.0
+    tests/system/Upgrade/earlier-sdk.sh "$earlier"
+    for host in n1 n2 n3; do
+        tar -C "$output" -c . | lab run "$host" 'mkdir /opt/state && tar -C /opt/state -x'
+        lab run "$host" 'systemd-run --quiet --unit state /usr/share/dotnet/dotnet /opt/state/StateApplication.dll --state counters'
+    done
+    for host in n1 n2 n3; do await "$host" 'curl -fs localhost:5000/ready'; done
+}
+
+# write_state HOST KEY
+write_state() {
+    await "$1" "curl -fs -X POST localhost:5000/add/$2"
+    lab run "$1" "mbr checkpoint put upgrade-$2 value-$2" >/dev/null
+}
+
+# check_state KEY...
+check_state() {
+    local host key found
+    for host in n1 n2 n3; do
+        found=$(lab run "$host" 'curl -fsS -X POST localhost:5000/entries' | sort)
+        [[ $found == "$(for key; do echo "$key=$key"; done)" ]] || fail "the dictionary on $host contains: $found"
+        for key; do
+            found=$(lab run "$host" "mbr checkpoint get upgrade-$key")
+            [[ $found == "value-$key" ]] || fail "the checkpoint upgrade-$key on $host contains: $found"
+        done
+    done
+    echo "the dictionary and the checkpoints have kept their $# values"
+}
+
 work=$(mktemp -d)
 trap 'rm -rf "$work"; lab down' EXIT
 lab up --release "$earlier" --owner $$
@@ -34,6 +65,7 @@ resources:
   - { name: web, type: systemd, unit: nginx, with: web-ip }
 END
 await_health
+[[ -z $with_state ]] || { start_application; write_state n1 0; }
 
 tar -C "$repository" -c . | lab run n3 'mkdir /srv/apt && tar -C /srv/apt -x'
 lab run n3 "echo 'pid /run/apt.pid; events {} http { server { listen 8080; root /srv; } }' >/srv/apt.conf
@@ -57,11 +89,13 @@ for host in n1 n2 n3; do
     lab run "$host" 'apt-get update -qq --error-on=any && apt-get upgrade -qq'
     await "$host" "mbr status --json | grep -F '\"version\":\"$version\"'"
     await_health
+    [[ -z $with_state ]] || write_state "$host" "${host#n}"
 done
 await n1 "mbr status | grep -w HEALTHY"
 rm "$work/running"
 wait $!
 
 [[ $(sort -u "$work/requests") == 200 ]] || fail "the client got these status codes: $(sort "$work/requests" | uniq -c)"
+[[ -z $with_state ]] || check_state 0 1 2 3
 [[ -z $(lab power-log) ]] || fail "a host was fenced: $(lab power-log)"
 echo "three hosts upgraded to $version, and all $(wc -l <"$work/requests") requests succeeded"
