@@ -42,8 +42,8 @@ public sealed class CheckTrialTests
     [Theory]
     [InlineData($"{Database} health=1", 1)]
     [InlineData(Database, null)]
-    [InlineData("db unit=other prefer=1 health=2", 2)]
-    public void Rollback_removal_and_restart_end_the_trial(string resources, int? port)
+    [InlineData("db unit=other prefer=1 health=3", 3)]
+    public void Rollback_removal_and_a_restart_with_another_check_end_the_trial(string resources, int? port)
     {
         _cluster.ReloadResources($"{Database} health=2");
 
@@ -52,6 +52,18 @@ public sealed class CheckTrialTests
 
         Assert.Null(_cluster.StatusOf("db").ProvenSettings);
         Assert.Equal(port, GetPortInEffect(node: 1));
+    }
+
+    [Fact]
+    public void Restart_for_another_setting_keeps_the_previous_check()
+    {
+        _cluster.ReloadResources($"{Database} health=2");
+
+        _cluster.ReloadResources("db unit=other prefer=1 health=2");
+        _cluster.RunForSeconds(2);
+
+        Assert.NotNull(_cluster.StatusOf("db").ProvenSettings);
+        Assert.Equal(1, GetPortInEffect(node: 1));
     }
 
     [Theory]

@@ -12,9 +12,9 @@ internal static class CheckTrials
         var (spec, record) = (entry.Spec, entry.Record);
         if ((spec.Type, spec.Settings) == (next.Type, next.Settings)) return;
 
-        // A check that is changed while the service is down may be what lets it start, and there is nothing to try it on.
+        // A check that is changed with a restart, or while the service is down, may be what lets it start.
         var keepsCheck = (entry.IsRunning && !isRedefined)
-            || (spec.GetServiceKey() == next.GetServiceKey() && !HealthCheckChange.NeedsTrial(spec.Settings, next.Settings));
+            || (spec.Type == next.Type && !HealthCheckChange.NeedsTrial(spec.Settings, next.Settings));
         var proven = record.ProvenSettings ?? spec.Settings;
         record.ProvenSettings = keepsCheck && HealthCheckChange.NeedsTrial(proven, next.Settings) ? proven : null;
     }
