@@ -62,6 +62,14 @@
         effects: [changed_secrets, moves, absent_nodes, restart_settings, weakenings, warnings]
       when: membership_result is changed
 
+    - name: Say that the change is unknown
+      ansible.builtin.debug:
+        msg: >-
+          The configuration was not compared with the cluster's, because a node has yet to join. The real run may also
+          change resources, links and secrets. To see that, run --check without the new nodes in the inventory.
+      changed_when: true
+      when: __membership_is_offline | bool and __membership_running | length > 0
+
     - name: Check the result
       ansible.builtin.import_tasks: check.yml
       vars:
