@@ -64,8 +64,13 @@ public sealed record DraftFile(string Location, byte[] Content)
         foreach (var (name, secret) in secrets)
         {
             var path = Path.Join(Path.GetDirectoryName(state.File), name);
-            if (BundledSecrets.Read(path) is { } own && !own.SequenceEqual(secret)
-                && installed?.Secrets.GetValueOrDefault(name)?.SequenceEqual(own) != true)
+            if (BundledSecrets.Read(path) is not { } own || own.SequenceEqual(secret)) continue;
+            if (state.InstalledVersion == 0)
+                throw new ChangeException(
+                    ChangeError.Refused,
+                    $"{path} is in no version yet, so each node may have its own. Commit the present files first with mbr config apply, "
+                    + "or add --overwrite");
+            if (installed?.Secrets.GetValueOrDefault(name)?.SequenceEqual(own) != true)
                 throw new ChangeException(ChangeError.PendingEdit, "add --overwrite", path);
         }
     }

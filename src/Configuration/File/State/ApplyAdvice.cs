@@ -14,6 +14,23 @@ public static class ApplyAdvice
         ? "on this node, run: mbr config apply"
         : "copy the same file to all nodes, then run this once on any node: mbr config reload";
 
+    /// <summary>Returns how to apply the file that a reload has compared with the active configuration.</summary>
+    public static string ForOwnFile(ReloadResponse response) =>
+        (response.HowToApply == ApplyMethod.Apply ? ForManualSettings(response.Differences) : null) ?? ForOwnFile(response.HowToApply);
+
+    /// <summary>Returns how a managed cluster takes settings that it cannot distribute, or null if there is none among these.</summary>
+    public static string? ForManualSettings(IEnumerable<ConfigurationDifference> differences)
+    {
+        var names = differences.Select(static each => each.What).Where(ConfigurationKeys.IsManual).ToList();
+        if (names.Count == 0) return null;
+
+        // A daemon starts with the settings on which the members last agreed, so the reload must come first.
+        var steps = names.Exists(static name => ConfigurationKeys.FindScope(name) == KeyScope.FullRestart)
+            ? "while all nodes are up, copy the file to them and run mbr config reload; stop the daemons of all nodes, and start them"
+            : "copy the file to all nodes, and restart the daemons one at a time";
+        return $"to change {string.Join(", ", names)}, run mbr cluster unmanage on each node; {steps}; run mbr cluster manage on each";
+    }
+
     /// <summary>Returns how to apply a file once its error is corrected.</summary>
     public static string AfterError(MistakeKind kind, ApplyMethod method) => kind == MistakeKind.KeyFile && method == ApplyMethod.Apply
         ? "to replace the key files, run: mbr key rotate"

@@ -34,6 +34,11 @@ public sealed record ConfigurationState(ConfigurationFacts Facts, ClusterConfigu
     /// <summary>On a managed node, the path of the configuration file or of a secret file that has an edit. Otherwise null.</summary>
     public string? PendingEdit { get; init; }
 
+    /// <summary>The settings of a pending edit that a managed cluster cannot distribute.</summary>
+    public IEnumerable<ConfigurationDifference> ManualChanges => PendingEdit is not null && OnDisk is { } file
+        ? ListDifferences(file).Where(static each => ConfigurationKeys.IsManual(each.What))
+        : [];
+
     /// <summary>The settings in the configuration directory differ from those in <see cref="Offered"/>.</summary>
     public bool IsReloadNeeded { get; init; }
 

@@ -9,8 +9,6 @@ namespace Membership.Keeper.Installation;
 /// <remarks>Refusals and failures are thrown as <see cref="ResourceException"/> or <see cref="IOException"/>.</remarks>
 internal static class ConfigurationInstallation
 {
-    private const string EditedInfix = ".edited-";
-    private const int EditedDigestLength = 12;
     private const int NameBytesMax = 200;
 
     /// <summary>Checks the marker, the present files and the free space, and changes nothing.</summary>
@@ -32,11 +30,12 @@ internal static class ConfigurationInstallation
         foreach (var secret in command.Secrets.Keys)
         {
             RequirePlainName(secret);
-            if (secret == name || secret.StartsWith(name + EditedInfix, StringComparison.Ordinal)) throw ReservedNameError(secret);
+            if (secret == name || secret.StartsWith(name + InstalledVersion.CopyInfix, StringComparison.Ordinal))
+                throw ReservedNameError(secret);
         }
 
         var aside = ReadIfEdited(directory, name) is { } edited && !edited.AsSpan().SequenceEqual(command.Content)
-            ? new FileReplacement(name + EditedInfix + InstalledVersion.DigestOf(edited)[..EditedDigestLength], edited)
+            ? new FileReplacement(InstalledVersion.NameCopy(name, edited), edited)
             : null;
         List<FileReplacement> files =
         [

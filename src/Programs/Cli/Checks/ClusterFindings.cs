@@ -32,7 +32,7 @@ internal static class ClusterFindings
                     : "run mbr config check and fix the file; the daemon cannot restart with it");
         if (response.Mistakes.Count > 0 || (response.PendingEdit && response.Differences.Count > 0))
             return DoctorFinding.Warning(
-                "drift", "the configuration file has a change that was not applied", ApplyAdvice.ForOwnFile(response.HowToApply));
+                "drift", "the configuration file has a change that was not applied", ApplyAdvice.ForOwnFile(response));
         if (response.Differences.Count == 0)
             return DoctorFinding.Ok("drift", "the active configuration matches the configuration file");
         var names = string.Join(", ", response.Differences.Select(static each => each.What));

@@ -128,7 +128,7 @@ internal static class ConfigReloadCommand
         CommandContext context, MembershipClient daemon, ReloadResponse response, TimeSpan limit, CancellationToken cancellationToken)
     {
         if (response.Mistakes is [{ Kind: MistakeKind.PendingEdit }, ..])
-            throw new CliException(ErrorCatalogue.ReloadOfPendingEdit);
+            throw new CliException(ErrorCatalogue.ReloadOfPendingEdit, ("remedy", ApplyAdvice.ForOwnFile(response)));
         if (response.Mistakes is [var first, ..])
             throw new CliException(ErrorCatalogue.InvalidConfiguration,
                 ("count", Plural.Format(response.Mistakes.Count, "error")), ("place", FormatLocation(first)),

@@ -19,8 +19,8 @@ internal static class RestartAdvice
         var (clusterWide, others) = (waiting.Where(static difference => NeedsClusterRestart(difference)),
             waiting.Where(static difference => !NeedsClusterRestart(difference)));
         if (clusterWide.Any())
-            yield return $"to apply {JoinSettingNames(clusterWide)}, restart membershipd on all nodes at the same time with the same file: "
-                + $"nodes with different values cannot communicate";
+            yield return $"to apply {JoinSettingNames(clusterWide)}, restart membershipd on all nodes at the same time, "
+                + "once mbr config reload has run with all nodes up: nodes with different values cannot communicate";
         var nodeSpecific = others.Where(static difference => difference.RestartOf.Length > 0).ToList();
         if (nodeSpecific.Count > 0)
             yield return $"to apply {JoinSettingNames(nodeSpecific)}, "

@@ -313,7 +313,7 @@ internal static partial class ErrorCatalogue
     public static readonly ErrorEntry ReloadOfPendingEdit = new("MB1325", ExitCode.Configuration,
         "nothing was reloaded: the configuration file has a pending edit",
         "a managed node reloads the committed version, and takes an edit only when all nodes have checked it",
-        "to keep the edit, run mbr config apply on this node; to discard it, see mbr config rollback --help");
+        "{remedy}; to discard the edit instead, see mbr config rollback --help");
 
     public static readonly ErrorEntry SlowReaderDisconnected = new("MB1501", ExitCode.Failed,
         "disconnected by the daemon: this reader was too slow ({detail})",

@@ -32,7 +32,7 @@ internal static class WhatIfCommand
                 var simulation = await context.WithinTimeoutAsync(
                     "running the simulation", token => daemon.WhatIf.SimulateAsync(events.Select(static each => each.Request), token),
                     cancellationToken);
-                events = [.. events.Select(each => each.WithAdvice(simulation.HowToApply))];
+                if (simulation.Refusal.Length == 0) events = [.. events.Select(each => each.WithAdvice(simulation.HowToApply))];
                 if (parse.GetValue(svg) is { } file)
                     NewFile.Write(file, new BeforeAfterDiagram(table, simulation, FormatTitle(events)).Draw(), NewFile.PublicMode);
                 context.WriteResult(() => SimulationJson.From(events, simulation, new ResourceFormatter(table)), () =>

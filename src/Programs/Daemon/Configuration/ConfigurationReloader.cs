@@ -66,6 +66,7 @@ internal sealed class ConfigurationReloader(
         var state = driver.Inspect();
         (response.HowToApply, response.StartsFromCopy) = (state.HowToApply, state.StartsFromCopy);
         response.PendingEdit = state is { PendingEdit: not null, IsFileEdited: true };
+        response.Differences.Add([.. state.ManualChanges.Except(response.Differences)]);   // The committed copy lacks them.
         if (state.ReloadRefusal is { } refusal) response.Mistakes.Add(ToProtoError(refusal));
         var keyFile = file.Configuration?.KeyFile ?? KeyFilePath;
         var keys = ConfigurationFiles.ReadKeys(keyFile, out var errors);
@@ -195,6 +196,7 @@ internal sealed class ConfigurationReloader(
             [
                 ProbeImpact.WarnOfAbsentNodes(configuration, resources, runningNodes),
                 QuorumImpact.WarnOfAbsentVoters(configuration, voters, runningNodes),
+                QuorumImpact.WarnOfLockout(configuration, Current.Value, runningNodes),
                 QuorumImpact.WarnOfLostVotes(configuration, Current.Value, members),
                 .. SecretReferenceReview.ListLiteralValues(file),
                 .. HealthCircle.FindAll(configuration.Resources).Select(static circle => $"{circle.Text} Run: {circle.Remedy}"),

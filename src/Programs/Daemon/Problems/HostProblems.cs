@@ -134,6 +134,10 @@ internal static class HostProblems
                 $"Fix {error.File} on {self}.")
             { SuggestedCommand = $"mbr config check {error.File}", NodeToRunCommandOn = self };
         }
+        else if (ApplyAdvice.ForManualSettings(state.ManualChanges) is { } steps)
+            yield return new Problem(
+                ProblemKind.ConfigurationNotApplied, self, $"{state.PendingEdit} on {self} has a change that was not applied.",
+                $"Undo the edit or, {steps}.");
         else if (state.PendingEdit is not null || state is { HowToApply: ApplyMethod.Apply, IsReloadNeeded: true })
             yield return new Problem(
                 ProblemKind.ConfigurationNotApplied, self,

@@ -45,6 +45,11 @@ internal sealed class ProposalTrials(DaemonContext node, ResourceHistory resourc
             && BundledSecrets.Read(file.ResolvePath(name))?.SequenceEqual(secret.Value) != true);
     }
 
+    /// <summary>Warns of the checks that read a changed secret. Its previous content cannot stay in effect.</summary>
+    public IEnumerable<string> WarnOfSecrets(ClusterConfiguration file, IEnumerable<string> changedSecrets) =>
+        TrialSelection.ListChecksWithSecrets(Active, file, changedSecrets).Distinct().Select(static each =>
+            $"The health check of {each.Name} uses the new {each.Secret} at once. If the service rejects it, {each.Name} fails.");
+
     /// <summary>Returns the preview's warnings about the new checks.</summary>
     /// <param name="findings">The members' findings in the dry run, or null if there was none.</param>
     public IEnumerable<string> ListWarnings(ClusterConfiguration file, IReadOnlyDictionary<NodeId, BundleFindings>? findings) =>

@@ -1,7 +1,9 @@
+using Membership.Configuration;
 using Membership.Failover;
 using Membership.Links;
 using Membership.Linux;
 using Membership.ResourceTypes;
+using Membership.Settings;
 
 namespace Membership.Daemon.Trials;
 
@@ -17,6 +19,19 @@ internal static class TrialSelection
             && spec.GetServiceKey() == now.Spec.GetServiceKey() && HealthCheckChange.NeedsTrial(now.Spec.Settings, spec.Settings)
             && (now.ProvenSettings is not { } proven || HealthCheckChange.NeedsTrial(proven, spec.Settings))
         select (spec, now.Owner);
+
+    /// <summary>Returns the running resources whose check stays and reads one of these secrets, each with that secret.</summary>
+    public static IEnumerable<(string Name, string Secret)> ListChecksWithSecrets(
+        IEnumerable<ResourceStatus> active, ClusterConfiguration proposed, IEnumerable<string> secrets) =>
+        from spec in proposed.Resources
+        join now in active on spec.Name equals now.Spec.Name
+        let check = HealthCheckChange.Read(spec.Settings)
+        where now.Owner is not null && check is not null && !HealthCheckChange.NeedsTrial(now.Spec.Settings, spec.Settings)
+        // A command also gets the environment of its resource.
+        let used = SecretReferences.ListFiles(check.Command is null ? SettingsJson.Write(check) : spec.Settings)
+        from secret in secrets
+        where used.Any(name => proposed.ResolvePath(name) == proposed.ResolvePath(secret))
+        select (spec.ConfiguredName, secret);
 
     /// <summary>Returns the resources of a node whose configured health check has yet to pass. One that is starting may pass too.</summary>
     public static List<ResourceSpec> ListUnprovenChecks(FailoverState state, NodeId node) =>

@@ -66,13 +66,24 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceHistory resourceStat
             scenario = scenario with { Operations = [.. scenario.Operations.Select(each => ResolveResource(known.State, each))] };
             var response = await Task.Run(() => RunSimulation(quorumInput, forecast, known, scenario), cancellationToken);
             if (FindStandbyRefusal(known.State, scenario) is { } refusal) response.Notes.Add(response.Refusal = refusal);
-            if (scenario.ProposedFile is not null && GetConfigurationState?.Invoke() is { } state) response.HowToApply = state.HowToApply;
+            if (scenario.ProposedFile is { } file && GetConfigurationState?.Invoke() is { } state) AddAdvice(response, file, state);
             return response;
         }
         finally
         {
             _simulationSlot.Reader.TryRead(out _);
         }
+    }
+
+    private static void AddAdvice(Proto.SimulateResponse response, Proto.SupposedFile file, ConfigurationState state)
+    {
+        response.HowToApply = state.HowToApply;
+        if (state.HowToApply != Proto.ApplyMethod.Apply
+            || ConfigurationReader.Read(state.Active.FilePath, file.Yaml.Span, self: null).Configuration is not { } proposed)
+            return;
+        if (ApplyAdvice.ForManualSettings(state.ListDifferences(proposed)) is { } steps)
+            response.Notes.Add(response.Refusal = $"The cluster cannot distribute this file; {steps}.");
+        else response.Notes.Add("The hosts were not asked whether they could run it. For that, add --dry-run to mbr config apply.");
     }
 
     private Proto.SimulateResponse RunSimulation(

@@ -59,5 +59,23 @@ public sealed class QuorumImpactTests
             """), null).Configuration!;   // not null: the file is valid
     }
 
+    [Theory]
+    [InlineData("link_policy: active", new[] { 1 }, true)]
+    [InlineData("link_policy: active", new[] { 1, 2 }, false)]
+    [InlineData("timing: wan", new[] { 1 }, false)]
+    public void Setting_that_must_match_warns_of_the_nodes_that_would_miss_it(string setting, int[] present, bool warns)
+    {
+        var warning = QuorumImpact.WarnOfLockout(ReadPair(setting), ReadPair(""), Ids(present));
+
+        Assert.Equal(warns, warning.Contains("n2 could not rejoin", StringComparison.Ordinal));
+
+        static ClusterConfiguration ReadPair(string line) => ConfigurationReader.Read("m.yaml", Encoding.UTF8.GetBytes($$"""
+            cluster: lab
+            key_file: k
+            nodes: [{ name: n1, id: 1, links: ["10.0.0.1:5405"] }, { name: n2, id: 2, links: ["10.0.0.2:5405"] }]
+            {{line}}
+            """), null).Configuration!;   // not null: the file is valid
+    }
+
     private static NodeId[] Ids(params int[] ids) => [.. ids.Select(static id => new NodeId((ushort)id))];
 }

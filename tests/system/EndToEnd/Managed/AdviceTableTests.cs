@@ -42,6 +42,7 @@ public sealed class AdviceTableTests
         Assert.Contains(cannotRestart ? "cannot restart" : advice, fix, StringComparison.Ordinal);
         Assert.Equal(cannotRestart, status.Contains("would fail to restart", StringComparison.Ordinal));
         Assert.Equal((isValid, isValid), (whatIf.Code == 0, whatIf.Text.Contains(advice, StringComparison.Ordinal)));
+        Assert.Equal(isValid && advice == Apply, whatIf.Text.Contains("--dry-run", StringComparison.Ordinal));
         Assert.All(
             [status, diff, fix, whatIf.Text, reload],
             text => Assert.DoesNotContain(advice == Apply ? Reload : Apply, text, StringComparison.Ordinal));
@@ -55,6 +56,35 @@ public sealed class AdviceTableTests
             "no file differs", ManagedCluster.WaitTimeout, async () => (await cluster.ExecuteAsync(1, "config diff")).Code == 0,
             () => cluster.Daemons.Log);
         Assert.Equal(("ok", ""), await ReadDriftAsync(cluster));
+    }
+
+    [Fact]
+    public async Task Setting_that_the_cluster_cannot_distribute_gets_the_procedure_by_hand_which_succeeds()
+    {
+        const string Steps = "stop the daemons of all nodes";
+        await using var cluster = new ManagedCluster();
+        await ArrangeAsync(cluster, "committed", "edited");
+        var edited = $"{cluster.Original}link_policy: active\n";
+        cluster.Write(1, "membership.yaml", edited);
+
+        string[] texts =
+        [
+            await cluster.WaitForAsync(1, "status --json", Steps), await cluster.RunAsync(1, "config diff", 1, Steps),
+            (await ReadDriftAsync(cluster)).Fix, await cluster.RunAsync(1, $"whatif file {cluster.GetPath(1)}"),
+            await cluster.RunAsync(1, "config reload --wait 1s --timeout 30s", 78), await cluster.RunAsync(1, "config apply --yes", 65),
+        ];
+
+        Assert.All(texts, static text => Assert.Contains(Steps, text, StringComparison.Ordinal));
+        Assert.All(texts, static text => Assert.DoesNotContain(Apply, text, StringComparison.Ordinal));
+        foreach (var node in ManagedCluster.Nodes) await cluster.RunAsync(node, $"cluster unmanage --config {cluster.GetPath(node)}");
+        foreach (var node in ManagedCluster.Nodes) cluster.Write(node, "membership.yaml", edited);
+        await cluster.RunAsync(1, "config reload --wait 30s", 0, "link_policy");
+        foreach (var node in ManagedCluster.Nodes) cluster.Daemons.Kill(node);
+        await cluster.Daemons.StartAllAsync();
+        foreach (var node in ManagedCluster.Nodes) await cluster.RunAsync(node, $"cluster manage --config {cluster.GetPath(node)}");
+        await Eventually.HoldsAsync(
+            "no file differs", ManagedCluster.WaitTimeout, async () => (await cluster.ExecuteAsync(1, "config diff")).Code == 0,
+            () => cluster.Daemons.Log);
     }
 
     private static async Task ArrangeAsync(ManagedCluster cluster, string mode, string file)

@@ -32,8 +32,11 @@ public sealed class DraftTests : IAsyncLifetime, IAsyncDisposable
 
         _cluster.Write(1, "db.secret", "by hand");
         await _cluster.RunAsync(1, apply, 65, "db.secret was edited by hand", "--overwrite");
+        _cluster.Write(2, "db.secret", "only on n2");
         await _cluster.RunAsync(1, $"{apply} --overwrite");
         AssertSecrets("new");
+        Assert.Equal([["by hand"], ["only on n2"], []], ManagedCluster.Nodes.Select(node =>
+            Directory.GetFiles(_cluster.GetPath(node, ""), "db.secret.edited-*").Select(File.ReadAllText).ToList()));
 
         await File.WriteAllTextAsync(secret, "of another user");
         using (var chown = Process.Start("chown", ["nobody", secret])) await chown.WaitForExitAsync();
@@ -43,6 +46,21 @@ public sealed class DraftTests : IAsyncLifetime, IAsyncDisposable
         File.Delete(_cluster.GetPath(3, "db.secret"));
         await _cluster.RunAsync(1, "resource move app n1");
         await _cluster.WaitForAsync(1, "resource show app --json", "secret-missing");
+    }
+
+    [Fact]
+    public async Task Secret_that_is_in_no_version_yet_is_not_called_an_edit_and_a_check_that_reads_it_gets_a_warning()
+    {
+        const string Warning = "health check of app uses the new db.secret at once";
+        var apply = Apply($"name: app, {Sleep}, {Password}, health: {{ command: [/bin/true] }}");
+        foreach (var node in ManagedCluster.Nodes) _cluster.Write(node, "db.secret", "old");
+        await File.WriteAllTextAsync(GetPath("db.secret"), "new");
+        await _cluster.RunAsync(1, apply, 65, "db.secret is in no version yet");
+
+        Assert.DoesNotContain(Warning, await _cluster.RunAsync(1, $"{apply} --overwrite", 0, "app is running"), StringComparison.Ordinal);
+
+        await File.WriteAllTextAsync(GetPath("db.secret"), "newer");
+        await _cluster.RunAsync(1, $"{apply} --dry-run", 0, Warning);
     }
 
     [Fact]

@@ -88,6 +88,9 @@ internal sealed class ConfigurationApplier(
         response.Version = version.Version;
         AddConsequences(response, accepted, quorum);
         response.Warnings.Add(trials.ListWarnings(accepted.File, findings));
+        // The first version lists every secret as changed.
+        var rotated = response.ChangedSecrets.Where(name => source.Installed is not null || edits.Differs(name, content.Secrets[name]));
+        response.Warnings.Add(trials.WarnOfSecrets(accepted.File, rotated));
         if (!request.DryRun) findings = await ProposeAsync(proposal, cancellationToken);
         foreach (var (name, reason) in findings is null ? [] : accepted.Starts.ListUnstartable(findings))
             response.Unstartable[name] = reason.Format(node.CurrentConfiguration.NameOf);

@@ -104,8 +104,8 @@ internal sealed class DistributionWorker(
         {
             var content = BundleContent.Unpack(install.Bundle.Content.Span);
             var record = new InstalledVersion(version.Version, version.Digest, InstalledVersion.DigestOf(content.File));
-            if (await installer.InstallAsync(Directory, record, content.File, content.Secrets, cancellationToken) is { } error)
-                return error;
+            var secrets = edits.AddCopiesOfEdits(content);
+            if (await installer.InstallAsync(Directory, record, content.File, secrets, cancellationToken) is { } error) return error;
             source.SaveVersion(record, content.File, () => reload.Keys);
             DistributionLog.Installed(node.Logger, version.Version, Printable.Escape(version.Author), Directory.ConfigurationFile);
         }

@@ -1,4 +1,5 @@
 using Membership.Configuration;
+using Membership.Settings;
 
 namespace Membership.Daemon.Configuration.Install;
 
@@ -14,17 +15,30 @@ internal sealed class LocalEdits(ConfigurationDriver driver)
     public IEnumerable<string> ListEditedSecrets() => Files.ListEditedSecrets();
 
     /// <summary>Returns the path of a file that was edited by hand and that the content would replace, or null.</summary>
-    public string? FindEditReplacedBy(BundleContent content)
-    {
-        if (Files.ReadContent()?.SequenceEqual(content.File) == false && IsFileEdited()) return Files.Directory.ConfigurationFile;
+    public string? FindEditReplacedBy(BundleContent content) =>
+        Files.ReadContent()?.SequenceEqual(content.File) == false && IsFileEdited()
+            ? Files.Directory.ConfigurationFile
+            : ListSecretEditsReplacedBy(content).FirstOrDefault().Path;
 
-        // Before the first installation, any secret that differs is this node's own.
-        var previous = Files.ReadInstalledSecrets();
-        return Files.ListDifferingSecrets(content.Secrets)
-            .FirstOrDefault(each => each.Local?.SequenceEqual(previous.GetValueOrDefault(Path.GetFileName(each.Path)) ?? []) == false).Path;
-    }
+    /// <summary>Returns the secrets to install, preceded by a copy of each edited one that they replace.</summary>
+    public Dictionary<string, byte[]> AddCopiesOfEdits(BundleContent content) => ListSecretEditsReplacedBy(content)
+        .Select(static each => KeyValuePair.Create(InstalledVersion.NameCopy(Path.GetFileName(each.Path), each.Local), each.Local))
+        .UnionBy(content.Secrets, static each => each.Key).ToDictionary();
+
+    /// <summary>Returns true if a secret has another content in the configuration directory, or none.</summary>
+    public bool Differs(string name, byte[] secret) => Files.ListDifferingSecrets(new Dictionary<string, byte[]> { [name] = secret }).Any();
 
     /// <summary>Returns true if installing the content would write any file.</summary>
     public bool DiffersFrom(BundleContent content) =>
         Files.ReadContent()?.SequenceEqual(content.File) != true || Files.ListDifferingSecrets(content.Secrets).Any();
+
+    /// <summary>Before the first installation, any secret that differs is this node's own.</summary>
+    private IEnumerable<(string Path, byte[] Local)> ListSecretEditsReplacedBy(BundleContent content)
+    {
+        var previous = Files.ReadInstalledSecrets();
+        foreach (var (path, local) in Files.ListDifferingSecrets(content.Secrets))
+        {
+            if (local?.SequenceEqual(previous.GetValueOrDefault(Path.GetFileName(path)) ?? []) == false) yield return (path, local);
+        }
+    }
 }

@@ -70,9 +70,8 @@ internal sealed class BundleReview(DaemonContext node, ManagedDirectory director
             : []));
 
     private static string? CheckManualSettings(Proto.ReloadResponse changes) =>
-        changes.Differences.FirstOrDefault(static each => ConfigurationKeys.IsManual(each.What)) is { } change
-            ? $"{change.What} cannot be changed from one node, because a node that restarts or is absent could not join again. "
-              + "On each node, run mbr cluster unmanage, change the file, restart the daemon, and run mbr cluster manage."
+        ApplyAdvice.ForManualSettings(changes.Differences) is { } advice
+            ? $"a setting cannot be changed from one node, because a node that restarts or is absent could not join again; {advice}."
             : null;
 
     private static string? CheckSecretNames(ClusterConfiguration file, BundleContent content) =>

@@ -35,6 +35,16 @@ internal static class QuorumImpact
             + $"It is safer to start membershipd on {names} first, with the new file. It then waits outside the cluster until you reload.");
     }
 
+    /// <summary>Returns a warning if absent nodes would keep settings with which they cannot join; otherwise an empty string.</summary>
+    public static string WarnOfLockout(ClusterConfiguration file, ClusterConfiguration active, IReadOnlyCollection<NodeId> running)
+    {
+        var absent = active.Nodes.Where(node => !running.Contains(node.Id) && file.FindNode(node.Id) is not null).ToList();
+        return absent.Count == 0 || ConfigurationDigest.ComputeRingDigest(file) == ConfigurationDigest.ComputeRingDigest(active)
+            ? ""
+            : $"The file changes settings that must match on all nodes, so {string.Join(", ", absent.Select(static node => node.Name))} "
+                + "could not rejoin afterwards. Start every node before you reload.";
+    }
+
     /// <summary>Returns a warning if the file takes the votes of a running node or of the witness; otherwise an empty string.</summary>
     /// <param name="file">The new configuration.</param>
     /// <param name="active">The active configuration.</param>
