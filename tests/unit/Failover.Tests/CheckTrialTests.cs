@@ -1,5 +1,6 @@
 using Membership.Quorum;
 using Membership.ResourceTypes;
+using Membership.Tests;
 
 namespace Membership.Failover.Tests;
 
@@ -100,6 +101,48 @@ public sealed class CheckTrialTests
 
         Assert.NotNull(_cluster.StatusOf("renamed").ProvenSettings);
         Assert.Equal(1, GetPortInEffect(node: 1, "renamed"));
+    }
+
+    [Fact]
+    public void No_keeper_gets_an_unproven_check_in_any_order_of_faults_commands_and_edits()
+    {
+        for (var seed = 1; seed <= SeedCount.Choose(brief: 30, deep: 500); seed++)
+        {
+            var (cluster, random) = (FailoverTestCluster.CreateFormed(3, $"{Database} health=1"), new Random(seed));
+            var (unit, port, proven) = (0, 1, new HashSet<int?> { 1 });
+            for (var step = 0; step < 30; step++)
+            {
+                var node = random.Next(1, 4);
+                switch (random.Next(8))
+                {
+                    case 0: cluster.FormViews([.. Enumerable.Range(1, 3).Where(id => id != node)], [node]); break;
+                    case 1:
+                        cluster[node].Start();
+                        cluster.FormViews([1, 2, 3]);
+                        break;
+                    case 2: cluster.ActOnResource("db", random.Next(2) == 0 ? ResourceAction.Move : ResourceAction.Restart, node); break;
+                    case 3: Edit(unit + 1, port); break;
+                    case 4 or 5: Edit(unit, port + 1); break;
+                    case 6 when cluster[node].Failover.State is { IsPrimary: true, Resources: [{ Spec.Settings: var settings }] }:
+                        proven.Add(HealthCheckChange.Read(settings)?.GetUrl().Port);
+                        cluster[node].SubmitOperation(new Operation.CheckPassed("db", settings).ToBytes());
+                        break;
+                    default: cluster.RunForSeconds(random.NextDouble() * 10); break;
+                }
+
+                var used = cluster.Nodes.Select(static each => each.KeeperSettings.GetValueOrDefault("db")).OfType<string>();
+                Assert.True(proven.IsSupersetOf(used.Select(static each => HealthCheckChange.Read(each)?.GetUrl().Port)), $"seed {seed}");
+            }
+
+            void Edit(int nextUnit, int nextPort)
+            {
+                cluster.FormViews([1, 2, 3]);
+                cluster.RunForSeconds(15);
+                Assert.Equal(ResourceState.Running, cluster.StatusOf("db").State);
+                (unit, port) = (nextUnit, nextPort);
+                cluster.ReloadResources($"db unit={(unit == 0 ? "db" : $"db{unit}")} prefer=1,2,3 health={port}");
+            }
+        }
     }
 
     [Fact]
