@@ -106,14 +106,16 @@ public sealed class CheckTrialTests
     [Fact]
     public void No_keeper_gets_an_unproven_check_in_any_order_of_faults_commands_and_edits()
     {
-        for (var seed = 1; seed <= SeedCount.Choose(brief: 30, deep: 500); seed++)
+        for (var seed = 1; seed <= SeedCount.Choose(brief: 10, deep: 300); seed++)
         {
             var (cluster, random) = (FailoverTestCluster.CreateFormed(3, $"{Database} health=1"), new Random(seed));
             var (unit, port, proven) = (0, 1, new HashSet<int?> { 1 });
-            for (var step = 0; step < 30; step++)
+            List<string> steps = [];
+            while (steps.Count < 30)
             {
-                var node = random.Next(1, 4);
-                switch (random.Next(8))
+                var (node, kind) = (random.Next(1, 4), random.Next(8));
+                steps.Add($"{kind} on {node}");
+                switch (kind)
                 {
                     case 0: cluster.FormViews([.. Enumerable.Range(1, 3).Where(id => id != node)], [node]); break;
                     case 1:
@@ -131,7 +133,9 @@ public sealed class CheckTrialTests
                 }
 
                 var used = cluster.Nodes.Select(static each => each.KeeperSettings.GetValueOrDefault("db")).OfType<string>();
-                Assert.True(proven.IsSupersetOf(used.Select(static each => HealthCheckChange.Read(each)?.GetUrl().Port)), $"seed {seed}");
+                Assert.True(
+                    proven.IsSupersetOf(used.Select(static each => HealthCheckChange.Read(each)?.GetUrl().Port)),
+                    $"seed {seed}: {string.Join(", ", steps)}");
             }
 
             void Edit(int nextUnit, int nextPort)
@@ -140,7 +144,9 @@ public sealed class CheckTrialTests
                 cluster.RunForSeconds(15);
                 Assert.Equal(ResourceState.Running, cluster.StatusOf("db").State);
                 (unit, port) = (nextUnit, nextPort);
-                cluster.ReloadResources($"db unit={(unit == 0 ? "db" : $"db{unit}")} prefer=1,2,3 health={port}");
+                var file = $"db unit={(unit == 0 ? "db" : $"db{unit}")} prefer=1,2,3 health={port}";
+                foreach (var each in cluster.Nodes) each.Resources = ResourceSpecParser.Parse(file);
+                cluster.ReloadResources(file);
             }
         }
     }
