@@ -108,7 +108,7 @@ internal static class ConfigReloadCommand
             () =>
             {
                 var screen = new Screen(context.Host.Terminal);
-                foreach (var error in response.Mistakes)
+                foreach (var error in response.Mistakes.Where(static each => each.Kind != MistakeKind.PendingEdit))
                     screen.AddLine(new StyledSpan($"{FormatLocation(error)}: {error.Message}", TextStyle.Bad));
                 if (response.Mistakes.Count == 0)
                     screen.AddLine(new StyledSpan(
