@@ -332,8 +332,8 @@ public enum RunState
 /// <c>agent-command-refused</c> if its OCF agent called a Pacemaker command that is not supported, <c>agent-probe-failed</c> if a probe
 /// of any type cannot tell whether the resource runs, <c>writes-fail</c> if its file system is full or frozen, <c>checks-fail</c> if many
 /// of its health checks fail, <c>check-overdue</c> if one hangs beyond its timeout, <c>hook-failed</c> if the latest command of a hook has
-/// failed, <c>firewall-drops</c> if the host's firewall is known to drop its packets, or <c>manager-silent</c> if the service manager,
-/// whose name then replaces the resource's, does not respond.
+/// failed, <c>firewall-drops</c> if the host's firewall is known to drop its packets, <c>stops-early</c> if a shutdown would stop it before
+/// the cluster does, or <c>manager-silent</c> if the service manager, whose name then replaces the resource's, does not respond.
 /// </param>
 /// <param name="Text">The explanation shown to the operator.</param>
 /// <param name="Command">A shell command that fixes the problem when run on this node, or empty if there is none.</param>

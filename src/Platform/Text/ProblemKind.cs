@@ -359,9 +359,14 @@ public sealed record ProblemKind(string Name, IReadOnlyList<ProblemSeverity> Lev
 
     public static readonly ProblemKind ServiceManagerSilent = Define("service-manager-silent", [Warning],
         "systemd on {0} does not respond",
-        "A node's systemd has answered no query for a minute. The cluster chooses other nodes for units. Those that run there keep "
-        + "running, but cannot stop or move.",
+        "A node's systemd has answered no query for a minute. The cluster chooses other nodes for units and containers. Those that run "
+        + "there keep running, but cannot stop or move.",
         "Read that node's journal. If systemd does not recover, reset or fence the node.");
+
+    public static readonly ProblemKind ContainerStopsEarly = Define("container-stops-early", [Note],
+        "A podman container runs in `machine.slice`, because release 0.2.0 started it or its `arguments` say so. A reboot stops it "
+        + "without regard to the cluster's order and timeout.",
+        "Restart or move the resource, or put its node in standby before a reboot.");
 
     public static readonly ProblemKind KeeperVersion = Define("keeper-version", [Note],
         "The keeper and the daemon on a node have different versions. A keeper older than release 0.1.0 is refused.",

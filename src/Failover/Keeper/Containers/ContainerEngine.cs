@@ -38,6 +38,9 @@ internal sealed partial class ContainerEngine(
             : throw new ResourceException($"{program.Name} did not report the container's state{QuoteLastLine(text)}");
     }
 
+    /// <summary>Returns whether a cgroup is that of a podman container which a shutdown stops without waiting for the cluster.</summary>
+    public static bool IsStoppedAtShutdown(string cgroup) => cgroup.Contains("/machine.slice/libpod-", StringComparison.Ordinal);
+
     /// <summary>Returns whether the image is in the engine's local storage.</summary>
     public async Task<bool> HasImageAsync(string image, TimeSpan timeout, CancellationToken cancellationToken)
     {

@@ -1,6 +1,7 @@
 using Membership.Keeper.Readiness;
 using Membership.Keeper.Resources;
 using Membership.Keeper.Scans;
+using Membership.Keeper.Systemd;
 using Membership.KeeperContract;
 
 namespace Membership.Keeper.Containers;
@@ -14,6 +15,8 @@ internal sealed class ContainerType(KeeperServices services) : IResourceType
 
     public ResourceDescriptor Descriptor => ResourceDescriptor.For<ContainerSettings>();
 
+    public IReadOnlyList<ScanWarning> ScanWarnings { get; private set; } = [];
+
     public IResource Create(RunContext run)
     {
         var settings = ContainerSettings.Parse(run.Record.Settings);
@@ -26,6 +29,11 @@ internal sealed class ContainerType(KeeperServices services) : IResourceType
     public async Task<IReadOnlyDictionary<string, ScannedState>> ScanAsync(IReadOnlyList<KeeperCommand.AddScanTarget> targets)
     {
         var containers = targets.ParseValid(ContainerSettings.Parse);
+
+        // podman and docker have systemd create the cgroup of each container.
+        var needsManager = containers.Exists(static each => !each.Settings.IsNspawn);
+        if (needsManager) services.UnitScanner.PingManager();
+        ScanWarnings = needsManager && services.UnitScanner.IsManagerSilent ? [UnitScanner.SilenceWarning] : [];
         var machines =
             from each in containers
             where each.Settings.IsNspawn
@@ -52,6 +60,7 @@ internal sealed class ContainerType(KeeperServices services) : IResourceType
         return new PrerequisiteCheck(target.Name, ReadsFiles: true, () =>
             !settings.GetProgram().IsInstalled ? NotReadyCause.ProgramMissing
             : IsImageMissing() ? NotReadyCause.ImageMissing
+            : !settings.IsNspawn && services.UnitScanner.IsManagerSilent ? NotReadyCause.ProbeFails
             : null)
         {
             RefreshAsync = () =>

@@ -92,10 +92,12 @@ internal sealed class ProcessFamily(string marker, ProcessKey? leader, ControlGr
     }
 
     /// <summary>Sends SIGSTOP, except to a command that systemd is just spawning.</summary>
-    /// <remarks>Since version 256, systemd uses vfork in the unit's cgroup, and answers nothing until the child has called exec.</remarks>
-    public static void Pause(IEnumerable<ProcessKey> processes) => Signal(
-        processes.Where(static each => ProcessEntry.ReadName(each.Id) != "systemd" || ProcessEntry.Read(each.Id)?.IsOnlyForked != true),
-        ProcessCalls.SignalStop);
+    public static void Pause(IEnumerable<ProcessKey> processes) =>
+        Signal(processes.Where(static each => !IsBeingSpawnedBySystemd(each.Id)), ProcessCalls.SignalStop);
+
+    /// <summary>Since version 256, systemd uses vfork in the unit's cgroup, and answers nothing until the child has called exec.</summary>
+    public static bool IsBeingSpawnedBySystemd(int process) =>
+        ProcessEntry.ReadName(process) == "systemd" && ProcessEntry.Read(process)?.IsOnlyForked == true;
 
     private bool IsOwnProgram(ProcessEntry process) =>
         ProcessEntry.ReadName(process.Key.Id) is var name

@@ -29,6 +29,8 @@ internal sealed record KeeperServices(string Directory, LeasePage LeasePage, Lea
 
     public ManagedUnits Units { get; } = new();
 
+    public UnitScanner UnitScanner => LazyInitializer.EnsureInitialized(ref field, () => new UnitScanner(Directory, Children, Log, Time));
+
     public ProbeWarnings ProbeWarnings { get; } = new(Log);
 
     public HookFailures HookFailures { get; } = new(Time);

@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using Membership.Keeper.Containers;
 using Membership.Keeper.Fencing;
 using Membership.Keeper.Mounts;
 using Membership.Keeper.Output;
@@ -79,6 +80,8 @@ internal sealed partial class RunExecutor(
             yield return new ScanWarning(run.Record.Name, "writes-fail", fault, "");
         if (run.Record.State is RunState.Running && _resource.Find<IReportsFrequentFailures>()?.FrequentFailures is { } failures)
             yield return new ScanWarning(run.Record.Name, "checks-fail", HideSecrets(failures), "");
+        if (_facts.CgroupsToFreeze?.Any(ContainerEngine.IsStoppedAtShutdown) == true)
+            yield return new ScanWarning(run.Record.Name, "stops-early", "its container runs in machine.slice", "");
         TimeSpan[] durations = [_checkWatch.Elapsed, _resource.Find<IChecksInBackground>()?.CheckDuration ?? TimeSpan.Zero];
         if (run.Record is { State: RunState.Running, IsOnHold: false } current
             && OverdueChecks.Describe(durations.Max(), current.Settings) is { } overdue)

@@ -19,7 +19,7 @@ internal sealed class UnmanagedResourceScanner(IReadOnlyList<IResourceType> type
         var others = await Task.WhenAll(byAddress[false].Select(ScanTypeAsync));
         var addresses = await Task.WhenAll(byAddress[true].Select(ScanTypeAsync));
         var states = others.Concat(addresses).SelectMany(static each => each).DistinctBy(static each => each.Key).ToDictionary();
-        return new ScanFindings(states, [.. types.SelectMany(static type => type.ScanWarnings), .. warnings.Retain(states)]);
+        return new ScanFindings(states, [.. types.SelectMany(static type => type.ScanWarnings).Distinct(), .. warnings.Retain(states)]);
 
         Task<IReadOnlyDictionary<string, ScannedState>> ScanTypeAsync(IResourceType type) =>
             type.ScanAsync(Select(type, type.ScansHeldResources ? [.. targets, .. held] : targets));

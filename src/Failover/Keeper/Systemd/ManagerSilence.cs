@@ -1,12 +1,12 @@
 namespace Membership.Keeper.Systemd;
 
-/// <summary>Decides from the outcomes of queries whether systemd has stopped responding.</summary>
-/// <remarks>Calls of <see cref="Record"/> must not overlap. Any thread may read <see cref="IsSilent"/>.</remarks>
+/// <summary>Decides from the outcomes of queries whether systemd has stopped responding. Thread-safe.</summary>
 internal sealed class ManagerSilence(TimeProvider time)
 {
     /// <summary>Far longer than a reload or a re-execution, during which systemd does not respond either.</summary>
     private static readonly TimeSpan Limit = TimeSpan.FromMinutes(1);
 
+    private readonly Lock _gate = new();
     private long? _unansweredSince;
     private volatile bool _isSilent;
 
@@ -16,7 +16,10 @@ internal sealed class ManagerSilence(TimeProvider time)
     /// <param name="askedAt">The timestamp at which the query began.</param>
     public void Record(long askedAt, bool isAnswered)
     {
-        _unansweredSince = isAnswered ? null : _unansweredSince ?? askedAt;
-        _isSilent = _unansweredSince is { } since && time.GetElapsedTime(since) >= Limit;
+        lock (_gate)
+        {
+            _unansweredSince = isAnswered ? null : _unansweredSince ?? askedAt;
+            _isSilent = _unansweredSince is { } since && time.GetElapsedTime(since) >= Limit;
+        }
     }
 }

@@ -29,7 +29,7 @@ internal sealed class SystemdResource
         (_unit, _recordedStopTimeout) = (new SystemdService(settings), TimeSpan.FromMilliseconds(run.Record.StopTimeoutMs));
         _dropIns = dropIns;
         _upgrade = new PackageUpgradeWait(Units, Commands, Path.Combine(services.Directory, $"{run.Record.StartNumber}.upgrade"), run);
-        _frozenWatch = new FrozenUnitWatch(settings.Unit, Units, StopPartlyFrozenUnits, Time, ForcedStop);
+        _frozenWatch = new FrozenUnitWatch(settings.Unit, Units, StopFrozenUnits, Time, ForcedStop);
         _journal = new UnitJournal(
             settings.Unit, run.Record.State is RunState.Starting ? Time.GetUtcNow() : null, services.Children, run.OpenCommandOutput, Time);
     }
@@ -164,9 +164,9 @@ internal sealed class SystemdResource
     private HealthCheckResult DescribeFailure(Health health, ServiceStatus status) =>
         new(health, $"{_unit.Name} {status.Description}", IsAlive: HaveUnitsProcesses || _upgrade.HasTimeLeft);
 
-    private void StopPartlyFrozenUnits()
+    private void StopFrozenUnits(string reason)
     {
         ForceStop();
-        End("was stopped because this node's lease expired, and not all of its units were frozen");
+        End($"was stopped because this node's lease expired, and {reason}");
     }
 }

@@ -9,7 +9,7 @@ namespace Membership.Keeper.Systemd;
 internal sealed class SystemdType(KeeperServices services) : IResourceType
 {
     private readonly UnitDropIns _dropIns = new(services.Directory, services.Children, services.Log, services.Time);
-    private readonly UnitScanner _scanner = new(services.Directory, services.Children, services.Log, services.Time);
+    private readonly UnitScanner _scanner = services.UnitScanner;
 
     public ResourceDescriptor Descriptor => ResourceDescriptor.For<SystemdSettings>();
 

@@ -13,14 +13,17 @@ internal sealed class UnitScanner(string directory, ChildProcesses children, Kee
     /// <summary>The time after which systemd counts as unreachable.</summary>
     public static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(10);
 
+    public static readonly ScanWarning SilenceWarning = new("systemd", "manager-silent", "it has not responded for over a minute", "");
+
     private const string AutoStartKind = "starts-by-itself";
 
-    private static readonly ScanWarning SilenceWarning = new("systemd", "manager-silent", "it has not responded for over a minute", "");
+    private static readonly string[] VersionQuery = [SystemdService.SystemctlPath, "show", "--property=Version"];
 
     private readonly ConcurrentDictionary<string, string> _loadStates = [];
     private readonly ManagerSilence _silence = new(time);
     private List<ScanWarning> _warnings = [];
     private HashSet<string> _previousNames = [];
+    private Task _ping = Task.CompletedTask;
     private int _refreshCount;
 
     /// <inheritdoc cref="ManagerSilence.IsSilent"/>
@@ -37,6 +40,14 @@ internal sealed class UnitScanner(string directory, ChildProcesses children, Kee
 
     /// <summary>Returns a unit's LoadState as of the last scan that covered it, or null if there was none. Thread-safe.</summary>
     public string? GetLoadState(string unit) => _loadStates.GetValueOrDefault(unit);
+
+    /// <summary>Updates <see cref="IsManagerSilent"/> in the background, for a scan without units. Calls must not overlap.</summary>
+    public void PingManager()
+    {
+        if (!SystemdService.IsHostBooted || !_ping.IsCompleted) return;
+        _ping = Task.Run(async () => _silence.Record(time.GetTimestamp(), await RunAsync(VersionQuery, "ping.answer") is not null));
+        _ping.LogOnFailure("asking whether systemd responds");
+    }
 
     /// <summary>Updates the LoadState of one unit, which no scan may cover yet. May run beside a scan.</summary>
     public async Task RefreshLoadStateAsync(string unit)
@@ -103,7 +114,7 @@ internal sealed class UnitScanner(string directory, ChildProcesses children, Kee
         var text = await RunAsync(SystemdService.BuildStatesQuery(units));
         var mayBeRejected = units.Length > 1 || time.GetElapsedTime(askedAt) < QueryTimeout;
         var isAnswered = text is not null
-            || (mayBeRejected && await RunAsync([SystemdService.SystemctlPath, "show", "--property=Version"]) is not null);
+            || (mayBeRejected && await RunAsync(VersionQuery) is not null);
         if (SystemdService.IsHostBooted) _silence.Record(askedAt, isAnswered);
         if (text is not null || units.Length == 1 || !isAnswered) return UnitProperties.Parse(text ?? "", units.Length);
 

@@ -120,8 +120,11 @@ internal static class KeeperProblems
                 ProblemKind.HookFailed, $"{finding.Name}:{self}", text,
                 $"Check on {self} that the command has done its work, and correct it or its exit code."),
             "manager-silent" => new Problem(
-                ProblemKind.ServiceManagerSilent, self, $"{text} No unit can start or stop there. Those that run keep running.",
+                ProblemKind.ServiceManagerSilent, self, $"{text} No unit or container can start there. Those that run keep running.",
                 $"Read the journal of {self}. If systemd does not recover, reset or fence that node."),
+            "stops-early" => new Problem(
+                ProblemKind.ContainerStopsEarly, finding.Name, $"{text} A reboot would stop it first, and may kill it after 10 s.",
+                $"Restart or move it, or put {self} in standby before a reboot."),
             "firewall-drops" => new Problem(
                 ProblemKind.FirewallDrops, $"{finding.Name}:{self}", text,
                 $"Change the firewall of {self} accordingly, and reload it."),

@@ -64,7 +64,9 @@ internal sealed class NextFailureForecaster(RingHost host, TimeProvider time)
         var notReadyCount = resources.Sum(static resource => resource.NotReady.Count);
         var diskFullNodes = problems.Where(static problem => ProblemKind.DiskFull.Matches(problem.Id))
             .Select(static problem => problem.About).ToHashSet();
-        var outages = DescribeOutages(problems.Where(OutageProblems.IsOutage).Select(static problem => problem.About));
+        var byDoubt = problems.Where(OutageProblems.IsOutage)
+            .ToLookup(static problem => ProblemKind.ResourceUnknown.Matches(problem.Id), static problem => problem.About);
+        var outages = DescribeOutages(byDoubt[false]) ?? DescribeOutages(byDoubt[true], isCertain: false);
         var fallback = last?.Quorum == quorum && last.NotReadyCount == notReadyCount && last.Outages == outages ? last.Text : "";
         var failingNodes = quorum.View.Members.Select(static member => member.Node)
             .Where(node => diskFullNodes.Contains(facts.NameOf(node)))
@@ -153,14 +155,15 @@ internal sealed class NextFailureForecaster(RingHost host, TimeProvider time)
     }
 
     /// <summary>Returns a sentence about the resources that are not serving, or null if there are none.</summary>
-    public static string? DescribeOutages(IEnumerable<string> resources) =>
-        resources.Distinct().Order(StringComparer.Ordinal).ToList() switch
-        {
-            [] => null,
-            [var only] => $"{only} is not serving.",
-            { Count: <= NamedOutagesMax } few => $"{NameListFormatter.Join(few)} are not serving.",
-            var many => $"{many.Count} resources are not serving.",
-        };
+    /// <param name="isCertain">False if their state is unknown.</param>
+    public static string? DescribeOutages(IEnumerable<string> resources, bool isCertain = true)
+    {
+        var names = resources.Distinct().Order(StringComparer.Ordinal).ToList();
+        var subject = names.Count <= NamedOutagesMax ? NameListFormatter.Join(names) : $"{names.Count} resources";
+        return names.Count == 0 ? null
+            : !isCertain ? $"The state of {subject} is unknown."
+            : $"{subject} {(names.Count == 1 ? "is" : "are")} not serving.";
+    }
 
     private static string DescribeTolerance(FailureTolerance tolerance, bool hasWitness)
     {

@@ -34,8 +34,11 @@ public sealed class ShutdownTests(ITestOutputHelper output)
               - { name: db, type: container, runtime: podman, image: localhost/db, command: [/usr/bin/sh, /lab/db.sh],
                   volumes: ["/lab:/lab"], network: host, stop_timeout: 60s, only: [n1] }
               - { name: client, type: systemd, unit: client, with: db }
+              - { name: old, type: container, image: localhost/db, command: [/usr/bin/sleep, "9999"], network: host, stop_timeout: 1s,
+                  arguments: [--cgroup-parent=machine.slice], only: [n1] }
             """, hasFencing: false);
         await lab.WaitUntilRunningAsync("client", "n1");
+        await lab.WaitUntilAsync("n2", "mbr problem list --json | grep -o 'stops-early:[a-z]*' | xargs | grep -x stops-early:old");
 
         lab.Reboot("n1");
 

@@ -25,31 +25,37 @@ public sealed class ServiceManagerTests(ITestOutputHelper output) : IDisposable
         await _lab.WaitUntilAsync("n1", $"grep -x 1 {Freezer("nginx")}");
         _lab.Execute("n1", "timeout 3 systemctl reload nginx");
 
+        await _lab.WaitUntilAsync("n1", "journalctl --quiet --unit membership-keeper | grep 'run a command in its frozen unit'");
         await _lab.WaitUntilAsync("n1", "timeout 3 systemctl is-active membershipd; ! pgrep -x nginx");
         _lab.Heal();
         await _lab.WaitUntilAsync(DebianLab.Client, "curl -fsm 1 10.0.0.1");
     }
 
     [LabFact]
-    public async Task Node_with_a_silent_manager_is_reported_keeps_its_units_and_gets_no_new_ones()
+    public async Task Node_with_a_silent_manager_is_reported_keeps_its_units_and_gets_no_new_unit_or_container()
     {
         const string IsReported = "(mbr status --json || true) | grep service-manager-silent";
         foreach (var host in _lab.Names) _lab.WriteFile(host, "/etc/systemd/system/job.service", Sleeper);
+        foreach (var host in _lab.Names) _lab.Run(host, "tar -cP /usr/bin/busybox | podman import --quiet - localhost/box");
         _lab.WriteFile("n1", "/etc/systemd/system/other.service", Sleeper);
         _lab.StartCluster("""
             timing: wan
             resources:
               - { name: web, type: systemd, unit: nginx, only: [n1] }
               - { name: job, type: systemd, unit: job, prefer: [n3, n1, n2], failback: always }
+              - { name: box, type: container, image: localhost/box, command: [/usr/bin/busybox, sleep, "9999"], network: host,
+                  stop_timeout: 1s, prefer: [n3, n1, n2], failback: always }
             """, hasFencing: false);
         await _lab.WaitUntilRunningAsync("web", "n1");
         await _lab.WaitUntilRunningAsync("job", "n3");
+        await _lab.WaitUntilRunningAsync("box", "n3");
 
         _lab.Run("n1", $"systemctl start other; echo 1 >{Freezer("other")}; ! timeout 2 systemctl reload other");
 
         await _lab.WaitUntilAsync("n2", IsReported, TimeSpan.FromMinutes(3));
-        _lab.Run("n2", "mbr node standby n3");
+        _lab.Run("n2", "(mbr status || true) | grep 'The state of web is unknown'; mbr node standby n3");
         await _lab.WaitUntilRunningAsync("job", "n2");
+        await _lab.WaitUntilRunningAsync("box", "n2");
         _lab.Run(DebianLab.Client, "curl -fsm 5 10.0.0.1");
 
         _lab.Run("n1", $"echo 0 >{Freezer("other")}");
