@@ -97,7 +97,8 @@ internal sealed class DaemonCommandServer(
                 && command is KeeperCommand.Start or KeeperCommand.Stop or KeeperCommand.SetExpiryPolicy)
             {
                 batch.Add(command);
-                if (!lines.HasLine) HandleBatch(batch, events);
+                if (batch.Count == CollectionPause.CommandsMin) CollectionPause.Begin(time);
+                if (lines.IsDrained) HandleBatch(batch, events);
                 continue;
             }
 

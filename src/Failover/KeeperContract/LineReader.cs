@@ -14,6 +14,9 @@ public sealed class LineReader(Stream stream)
     /// <summary>Whether a complete line has been received, so that <see cref="ReadAsync"/> returns without waiting.</summary>
     public bool HasLine => _buffer.AsSpan(_start, _end - _start).Contains((byte)'\n');
 
+    /// <summary>Whether everything that was received has been returned. If not, the rest of the sender's write is on its way.</summary>
+    public bool IsDrained => _start == _end;
+
     /// <summary>
     /// Returns the next line without its line feed, valid until the next call, or null at the end of the stream. Bytes after the last line
     /// feed are discarded.

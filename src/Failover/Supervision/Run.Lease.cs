@@ -24,13 +24,15 @@ public sealed partial class Run
     internal long ExpiryCount { get; private set; }
 
     /// <summary>Whether the run is suspended, and its grace has passed.</summary>
-    internal bool IsOverdue => _suspension is not null && Now.Ns >= GraceEnd;
+    internal bool IsOverdue => Now.Ns >= GraceEnd;
 
     internal int PendingFreezeVerifications { get; private set; }
 
     private bool IsCovered => !IsSuspended && !IsKilled;
 
-    private long GraceEnd => (_suspension?.ExpiredAt + (Record.ExpiryPolicy?.GraceMs * Moment.NanosecondsPerMillisecond)) ?? Moment.Never;
+    private long GraceEnd => _suspension is { } suspension && Record.ExpiryPolicy?.GraceMs is { } graceMs
+        ? suspension.ExpiredAt + (graceMs * Moment.NanosecondsPerMillisecond)
+        : Moment.Never;
 
     private bool CanResume => IsSuspended && !IsStopRequested
         && (Phase < RunPhase.Cancelling || (Phase < RunPhase.Stopping && AwaitsStopAfterFailure));

@@ -15,7 +15,7 @@ internal sealed record AddressStart(Func<Task> ProbeAsync, Func<AddressAssignmen
 internal sealed class AddressBatcher(InterfaceMonitor interfaces, AddressGuardWorker guards)
 {
     /// <summary>How often late members may prolong the wait of a batch.</summary>
-    private const int ExtensionsMax = 8;
+    private const int ExtensionsMax = 32;
 
     private readonly Lock _gate = new();
     private readonly Queue<Member> _joining = [];

@@ -116,7 +116,7 @@ internal sealed class BalancerType(KeeperServices services) : IResourceType
     {
         lock (_gate)
         {
-            _held = [.. names];
+            _held = names;
             SetIdleRules(_configured);
         }
     }

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Membership.KeeperContract;
 
 namespace Membership.Keeper.Runs;
@@ -15,6 +16,7 @@ internal sealed class SupervisorDriver : ISupervisorEffects
     private readonly KeeperLog _log;
     private readonly Action<IEnumerable<string>> _onNamesChanged;
     private readonly OrderedDictionary<Run, RunExecutor> _executors = [];   // needs the daemon's gate
+    private ImmutableList<Run> _published = [];   // likewise
 
     // These need the lease monitor's lock.
     private readonly Queue<Action> _effects = [];
@@ -22,7 +24,7 @@ internal sealed class SupervisorDriver : ISupervisorEffects
     private bool _isFlushScheduled;
     private bool _isSaveRequested;
 
-    /// <param name="onNamesChanged">Gets the names of the held resources after each change.</param>
+    /// <param name="onNamesChanged">Gets the names of the held resources after each change, and may keep the sequence.</param>
     public SupervisorDriver(
         string stateFile, ActiveDaemon daemon, LeaseMonitor lease, KeeperLog log, Action<IEnumerable<string>> onNamesChanged)
     {
@@ -42,16 +44,18 @@ internal sealed class SupervisorDriver : ISupervisorEffects
     public void Add(RunExecutor executor)
     {
         _executors.Add(executor.Run, executor);
+        _published = _published.Add(executor.Run);
         PublishNames();
     }
 
     public void Remove(RunExecutor executor)
     {
         _executors.Remove(executor.Run);
+        _published = _published.Remove(executor.Run);
         PublishNames();
     }
 
-    public void PublishNames() => _onNamesChanged(_executors.Keys.Select(static run => run.Record.Name));
+    public void PublishNames() => _onNamesChanged(_published.Select(static run => run.Record.Name));
 
     /// <summary>Gives the core one input. Does not wait for the slow effects.</summary>
     public void Feed(Action<Supervisor, Moment> input) => _lease.Observe(now =>
