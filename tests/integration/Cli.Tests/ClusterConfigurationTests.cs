@@ -75,7 +75,7 @@ public class ClusterConfigurationTests
               timing.token: 1s -> 2s
               ring.window: 512KiB -> 1MiB  (needs a restart of all nodes at the same time)
             the configuration 00000000000000bb is in force on all 3 nodes.
-            to apply ring.window, restart membershipd on all nodes at the same time with the same file: nodes with different values cannot communicate.
+            to apply ring.window, restart membershipd on all nodes at the same time, once mbr config reload has run with all nodes up: nodes with different values cannot communicate.
 
             """, run.Output);
         Assert.Equal($"{PendingConfiguration.State}\n", run.Error);   // The progress line is printed only once.
