@@ -41,7 +41,7 @@ public sealed class ServiceManagerTests(ITestOutputHelper output) : IDisposable
         _lab.StartCluster("""
             timing: wan
             resources:
-              - { name: web, type: systemd, unit: nginx, only: [n1] }
+              - { name: web, type: systemd, unit: nginx, prefer: n1, failback: always }
               - { name: job, type: systemd, unit: job, prefer: [n3, n1, n2], failback: always }
               - { name: box, type: container, image: localhost/box, command: [/usr/bin/busybox, sleep, "9999"], network: host,
                   stop_timeout: 1s, prefer: [n3, n1, n2], failback: always }
@@ -53,6 +53,7 @@ public sealed class ServiceManagerTests(ITestOutputHelper output) : IDisposable
         _lab.Run("n1", $"systemctl start other; echo 1 >{Freezer("other")}; ! timeout 2 systemctl reload other");
 
         await _lab.WaitUntilAsync("n2", IsReported, TimeSpan.FromMinutes(3));
+        await _lab.WaitUntilAsync("n2", "(mbr status --json || true) | grep resource-not-ready:box");
         _lab.Run("n2", "(mbr status || true) | grep 'The state of web is unknown'; mbr node standby n3");
         await _lab.WaitUntilRunningAsync("job", "n2");
         await _lab.WaitUntilRunningAsync("box", "n2");
