@@ -31,14 +31,15 @@ start_application() {
     tests/system/Upgrade/earlier-sdk.sh "$earlier"
     for host in n1 n2 n3; do
         tar -C "$output" -c . | lab run "$host" 'mkdir /opt/state && tar -C /opt/state -x'
-        lab run "$host" 'systemd-run --quiet --unit state /usr/share/dotnet/dotnet /opt/state/StateApplication.dll --state counters'
+        lab run "$host" 'systemd-run --quiet --unit state /usr/share/dotnet/dotnet /opt/state/Membership.StateApplication.dll \
+            --urls http://127.0.0.1:5000 --state counters'
     done
-    for host in n1 n2 n3; do await "$host" 'curl -fs localhost:5000/ready'; done
+    for host in n1 n2 n3; do await "$host" 'curl -fs --noproxy 127.0.0.1 127.0.0.1:5000/ready'; done
 }
 
 # write_state HOST KEY
 write_state() {
-    await "$1" "curl -fs -X POST localhost:5000/add/$2"
+    await "$1" "curl -fs -X POST --noproxy 127.0.0.1 127.0.0.1:5000/add/$2"
     lab run "$1" "mbr checkpoint put upgrade-$2 value-$2" >/dev/null
 }
 
@@ -46,7 +47,7 @@ write_state() {
 check_state() {
     local host key found
     for host in n1 n2 n3; do
-        found=$(lab run "$host" 'curl -fsS -X POST localhost:5000/entries' | sort)
+        found=$(lab run "$host" 'curl -fsS -X POST --noproxy 127.0.0.1 127.0.0.1:5000/entries' | sort)
         [[ $found == "$(for key; do echo "$key=$key"; done)" ]] || fail "the dictionary on $host contains: $found"
         for key; do
             found=$(lab run "$host" "mbr checkpoint get upgrade-$key")
