@@ -77,7 +77,7 @@ for host in n1 n2 n3; do
 done
 
 lab run n3 'sed -i.signed "s/^Label: .*/Label: Altered/" /srv/apt/InRelease'
-if lab run n1 'apt-get update --error-on=any' >"$work/altered" 2>&1 || ! grep -q BADSIG "$work/altered"; then
+if lab run n1 'apt-get update --error-on=any' >"$work/altered" 2>&1 || ! grep -qE 'BADSIG|has been manipulated' "$work/altered"; then
     fail "apt did not refuse an altered index: $(cat "$work/altered")"
 fi
 lab run n3 'mv /srv/apt/InRelease.signed /srv/apt/InRelease'

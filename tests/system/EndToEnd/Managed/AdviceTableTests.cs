@@ -76,12 +76,12 @@ public sealed class AdviceTableTests
 
         Assert.All(texts, static text => Assert.Contains(Steps, text, StringComparison.Ordinal));
         Assert.All(texts, static text => Assert.DoesNotContain(Apply, text, StringComparison.Ordinal));
-        foreach (var node in ManagedCluster.Nodes) await cluster.RunAsync(node, $"cluster unmanage --config {cluster.GetPath(node)}");
+        foreach (var node in ManagedCluster.Nodes) await cluster.RunAsync(node, "cluster unmanage");
         foreach (var node in ManagedCluster.Nodes) cluster.Write(node, "membership.yaml", edited);
         await cluster.RunAsync(1, "config reload --wait 30s", 0, "link_policy");
         foreach (var node in ManagedCluster.Nodes) cluster.Daemons.Kill(node);
         await cluster.Daemons.StartAllAsync();
-        foreach (var node in ManagedCluster.Nodes) await cluster.RunAsync(node, $"cluster manage --config {cluster.GetPath(node)}");
+        foreach (var node in ManagedCluster.Nodes) await cluster.RunAsync(node, "cluster manage");
         await Eventually.HoldsAsync(
             "no file differs", ManagedCluster.WaitTimeout, async () => (await cluster.ExecuteAsync(1, "config diff")).Code == 0,
             () => cluster.Daemons.Log);

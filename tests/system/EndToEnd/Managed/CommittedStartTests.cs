@@ -56,7 +56,9 @@ public sealed class CommittedStartTests : IAsyncLifetime, IAsyncDisposable
         await _cluster.RunAsync(2, "config apply --yes", 0, "- # two", "+ # one", "version 3 is active");
         await _cluster.RunAsync(3, "key rotate");
         await _cluster.RunAsync(1, "resource add a consumer --yes");
-        Assert.DoesNotContain("file-mistake", (await _cluster.ExecuteAsync(1, "problem list")).Text, StringComparison.Ordinal);
+        await Eventually.HoldsAsync(
+            "each node has withdrawn its report of the old keys", ManagedCluster.WaitTimeout,
+            async () => !(await _cluster.RunAsync(1, "problem list")).Contains("file-mistake", StringComparison.Ordinal));
     }
 
     [Fact]

@@ -87,7 +87,7 @@ public sealed class ManagedConfigurationTests : IAsyncLifetime, IAsyncDisposable
     {
         await _cluster.RunAsync(1, "resource add web systemd unti=nginx --yes", 78, "unti");
         await _cluster.RunAsync(1, "resource add a process command=[/bin/true] environment.PGPASSWORD=(hidden) --yes", 78, "(hidden)");
-        await _cluster.RunAsync(1, _cluster.PrepareApply("link_policy: active\n"), 65, "link_policy cannot be changed");
+        await _cluster.RunAsync(1, _cluster.PrepareApply("link_policy: active\n"), 65, "to change link_policy, run");
 
         // A secret in a subdirectory is not distributed.
         var apply = _cluster.PrepareApply(
