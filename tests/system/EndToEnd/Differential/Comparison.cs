@@ -98,11 +98,12 @@ internal sealed class Comparison(ITestOutputHelper output) : IDisposable
     public async Task CompareServerAsync(string name, string server, Action<ObservedPair> cause)
     {
         await Task.WhenAll(Task.Run(() => cause(Original)), Task.Run(() => cause(Import)));
-        foreach (var pair in (ObservedPair[])[Original, Import])
-            await Eventually.HoldsAsync(
-                $"{server} serves after: {name}", Limit,
-                () => pair.DescribeService().StartsWith($"served by [{server}]", StringComparison.Ordinal), pair.DescribeService);
+        foreach (var pair in (ObservedPair[])[Original, Import]) await WaitForServerAsync(pair, name, server);
     }
+
+    public static Task WaitForServerAsync(ObservedPair pair, string name, string server) => Eventually.HoldsAsync(
+        $"{server} serves after: {name}", Limit,
+        () => pair.DescribeService().StartsWith($"served by [{server}]", StringComparison.Ordinal), pair.DescribeService);
 
     public void Dispose()
     {

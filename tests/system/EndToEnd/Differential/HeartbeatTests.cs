@@ -26,9 +26,12 @@ public sealed class HeartbeatTests(ITestOutputHelper output)
         await both.CompareAsync("the owner loses power", "n2", static pair => pair.PowerOff("n1"));
         await both.CompareAsync("the power returns", "n1", pair => both.PowerOn(pair, "n1"));
 
-        // heartbeat keeps serving on a host without a carrier, and restarts its resources on both hosts after the partition.
+        // heartbeat keeps serving on a host without a carrier.
         await both.CompareServerAsync("the owner's cable is pulled", "n2", static pair => pair.Lab.PullCable("n1"));
         await both.Import.Lab.WaitUntilAsync("n1", "! ip address | grep 10.0.0.100/");
-        await both.CompareServerAsync("the cable is plugged in", "n1", static pair => pair.Lab.PlugCable("n1"));
+
+        // After a partition, heartbeat restarts itself on both hosts and sometimes exits instead, so it is no reference here.
+        both.Import.Lab.PlugCable("n1");
+        await Comparison.WaitForServerAsync(both.Import, "the cable is plugged in", "n1");
     }
 }
