@@ -132,7 +132,8 @@ test_health() {
 }
 
 test_fallback() {
-    hold "$web" 80 20
+    # The director misses the end of these connections. A firewall reload could restore their entries for later ones from the same ports.
+    from 10.0.2.15 hold "$web" 80 20
     touch s1{1,2,3}.sick
     await prints '.*balancer-empty:web-lb.*expected text.*' mbr problem list --json
     prints 's20=20' ask tcp "$web" 80 20

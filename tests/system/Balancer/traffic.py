@@ -5,7 +5,7 @@ tcp|udp ADDRESS PORT COUNT [BYTES]  makes COUNT requests from new ports, with BY
 hold ADDRESS PORT COUNT [silent]    keeps COUNT connections busy or silent; each input line asks which of them still get answers
 stream ADDRESS PORT                 makes both sides of one UDP flow send for a minute
 
-The variable SOURCE sets the address from which tcp and udp send.
+The variable SOURCE sets the address from which tcp, udp and hold send.
 """
 
 import asyncio
@@ -102,7 +102,8 @@ async def hold(address: str, port: int, count: int, is_silent: bool) -> None:
 
     current: dict[int, str] = {}
     broken: dict[int, str] = {}
-    talks = [asyncio.create_task(talk(number, *await asyncio.open_connection(address, port))) for number in range(count)]
+    source = (os.environ["SOURCE"], 0) if "SOURCE" in os.environ else None
+    talks = [asyncio.create_task(talk(number, *await asyncio.open_connection(address, port, local_addr=source))) for number in range(count)]
     while await asyncio.to_thread(sys.stdin.readline):
         current = {}
         while len(current | broken) < len(talks):
