@@ -92,6 +92,43 @@ public sealed class HoldNodeTests
     }
 
     [Fact]
+    public void Copy_that_was_tried_by_hand_on_another_node_does_not_draw_the_group_there()
+    {
+        var cluster = new FailoverTestCluster(3, "web unit=nginx prefer=1; report unit=report with=web alone");
+        cluster.FormViews([1, 2, 3]);
+        cluster.RunForSeconds(2);
+        cluster.ActOnResource("report", ResourceAction.Stop);
+        cluster.RunForSeconds(2);
+        cluster.ActOnResource("report", ResourceAction.Hold);
+        cluster[3].StartByHand("report");
+        cluster.RunForSeconds(15);
+        cluster[3].StopByHand("report");
+        cluster.RunForSeconds(15);
+        cluster.KeeperActionLog.Clear();
+
+        cluster[1].StopByHand("web");
+        cluster.RunForSeconds(15);
+
+        Assert.Equal(["1 starts web"], cluster.KeeperActionLog.Where(static each => each.Contains("starts", StringComparison.Ordinal)));
+    }
+
+    [Fact]
+    public void Copy_that_was_started_by_hand_beside_its_mount_gives_the_hold_its_node()
+    {
+        var cluster = new FailoverTestCluster(3, Group);
+        cluster.FormViews([1, 2, 3]);
+        cluster.RunForSeconds(2);
+        cluster.ActOnResource("db", ResourceAction.Stop);
+        cluster.RunForSeconds(2);
+        cluster.ActOnResource("db", ResourceAction.Hold);
+
+        cluster[1].StartByHand("db");
+        cluster.RunForSeconds(15);
+
+        Assert.Equal(new NodeId(1), cluster.StatusOf("db").HeldOn);
+    }
+
+    [Fact]
     public void Hold_of_an_earlier_protocol_version_gets_its_node_at_the_upgrade()
     {
         var cluster = CreateHeldOnSecondNode(Group, ProtocolVersions.V6);

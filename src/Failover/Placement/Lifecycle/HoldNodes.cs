@@ -12,7 +12,7 @@ internal static class HoldNodes
         if (catalog.Activity.ProtocolVersion < ProtocolFeatures.HoldsKeepNode) return;
         foreach (var entry in catalog.Entries)
         {
-            entry.Record.HeldOn = entry.Activity is { IsHeld: true, IsRemoved: false } && FindNode(entry) is { } node
+            entry.Record.HeldOn = entry.Activity is { IsHeld: true, IsRemoved: false } && FindNode(catalog, entry) is { } node
                 && catalog.Activity.Nodes.AllNodes.Contains(node)
                     ? node
                     : null;
@@ -20,10 +20,16 @@ internal static class HoldNodes
     }
 
     /// <summary>A copy that a probe finds does not take the hold from another node, because it may have started at boot.</summary>
-    private static NodeId? FindNode(InstanceEntry entry) =>
+    private static NodeId? FindNode(InstanceCatalog catalog, InstanceEntry entry) =>
         entry.Activity.ActiveGrant is { IsStopping: false } grant
             ? grant.Node
-            : entry.Record.HeldOn ?? FindOnlyNode(entry, DoubtCause.LostGrant) ?? FindOnlyNode(entry, DoubtCause.Unmanaged);
+            : entry.Record.HeldOn ?? FindOnlyNode(entry, DoubtCause.LostGrant) ?? FindCopyBesideLeader(catalog, entry);
+
+    /// <summary>A copy that an operator tries on another node must not draw its group to that node.</summary>
+    private static NodeId? FindCopyBesideLeader(InstanceCatalog catalog, InstanceEntry entry) =>
+        FindOnlyNode(entry, DoubtCause.Unmanaged) is { } node && (entry.Instance.Leader is not { } leader || catalog[leader].Holder == node)
+            ? node
+            : null;
 
     private static NodeId? FindOnlyNode(InstanceEntry entry, DoubtCause cause) =>
         entry.Activity.GetNodesInDoubt(cause) is [var only] ? only : null;
