@@ -128,6 +128,31 @@ public class DropInTests
         await daemon.WaitForRunningAsync(1);
     }
 
+    [SystemdFact]
+    [Trait("Depth", "daemons")]
+    public async Task Mount_point_that_a_hold_has_deferred_does_not_prevent_a_restart_by_hand()
+    {
+        using var systemd = await PrivateSystemd.StartAsync("db.service", "[Service]\nExecStart=/bin/sleep 1000\n");
+        await using var keeper = await KeeperHarness.StartAsync(wrapperCommand: systemd.WrapperCommand);
+        await using var daemon = await keeper.ConnectDaemonAsync();
+        var target = new KeeperCommand.AddReadinessTarget(Db.Name, Db.Type, Db.Settings) { MountPoints = ["/proc"] };
+        await daemon.WatchReadinessAsync(target);
+        await daemon.ScanAsync(1, Db);
+        await daemon.Connection.SendAsync(
+            new KeeperCommand.Start(Db.Name, 1, Db.Type, Db.Settings, 1000) { MountPoints = ["/proc"] }, CancellationToken.None);
+        await daemon.WaitForRunningAsync(1);
+        await daemon.Connection.SendAsync(new KeeperCommand.SetHold(Db.Name, 1, true), CancellationToken.None);
+
+        await daemon.WatchReadinessAsync(target with { MountPoints = ["/deferred"], StopTimeoutMs = 3_600_000 });
+        await daemon.ScanAsync(2, Db);
+        await Eventually.HoldsAsync(
+            "systemd load the drop-in", WaitTimeout,
+            () => systemd.Systemctl("show", "--property=TimeoutStopUSec", "db").Output.Contains("=1h", StringComparison.Ordinal));
+
+        Assert.Equal(0, systemd.Systemctl("restart", "db").Code);
+        Assert.Equal("active", systemd.Systemctl("is-active", "db").Output.Trim());
+    }
+
     [Fact]
     public void Mount_conditions_are_read_back_and_omit_paths_that_would_break_their_line() =>
         Assert.Equal(["/a", "/a b%n"], MountConditions.Parse(MountConditions.Format(["/a", "/a b%n", "/b\nUser=x", "/c\\", "/d "])));

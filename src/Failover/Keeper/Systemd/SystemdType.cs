@@ -21,6 +21,7 @@ internal sealed class SystemdType(KeeperServices services) : IResourceType
     {
         var settings = SystemdSettings.Parse(run.Record.Settings);
         services.Units.Add(this, settings.Unit);
+        _dropIns.SetHoldFlag(settings.Unit, run.Hold);
         return new SystemdResource(settings, run, services, _dropIns);
     }
 

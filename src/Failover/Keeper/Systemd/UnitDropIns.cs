@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Diagnostics.CodeAnalysis;
 using Membership.Keeper.Processes;
 using Membership.KeeperContract;
+using Membership.Linux;
 
 namespace Membership.Keeper.Systemd;
 
@@ -36,6 +37,7 @@ internal sealed class UnitDropIns(string directory, ChildProcesses children, Kee
 
     private readonly ConcurrentDictionary<string, UnitTimeouts> _timeouts = [];
     private readonly ConcurrentDictionary<string, IReadOnlyList<string>> _mountPoints = [];
+    private readonly ConcurrentDictionary<string, HoldFlag> _holds = [];
     private readonly SemaphoreSlim _updating = new(1);
 
     /// <summary>The mount points in the conditions that systemd may have for each unit. Replaced as a whole.</summary>
@@ -65,13 +67,16 @@ internal sealed class UnitDropIns(string directory, ChildProcesses children, Kee
             (_mountPoints[unit], _haveSettingsChanged) = (mountPoints, true);
     }
 
+    /// <summary>Sets the hold flag of a unit's latest run.</summary>
+    public void SetHoldFlag(string unit, HoldFlag hold) => _holds[unit] = hold;
+
     /// <summary>Updates the drop-ins at once if the unit's requires any other mount point, as it may just after a change.</summary>
     public async Task DropConditionsExceptAsync(string unit, IReadOnlyList<string> mountPoints)
     {
         if (_loadedConditions.GetValueOrDefault(unit)?.Except(mountPoints).Any() != true) return;
         await UpdateInTurnAsync(() =>
         {
-            SetMountPoints(unit, mountPoints);
+            (_mountPoints[unit], _haveSettingsChanged) = (mountPoints, true);
             return _appliedUnits;
         });
     }
@@ -198,8 +203,7 @@ internal sealed class UnitDropIns(string directory, ChildProcesses children, Kee
             _writtenConditions[unit] = MountConditions.Parse(present);
             if ((order is null || !properties.ContainsKey("Id")) && File.Exists(path)) continue;   // until systemd responds again
 
-            // A restarted keeper leaves the conditions as they are until the daemon has sent the configuration.
-            var mountPoints = _writtenConditions[unit] = _mountPoints.GetValueOrDefault(unit) ?? _writtenConditions[unit];
+            var mountPoints = _writtenConditions[unit] = ChooseConditions(unit, _writtenConditions[unit]);
             var timeouts = _timeouts.GetValueOrDefault(unit).FormatOverrides(UnitTimeouts.Parse(properties), defaults, present);
             var text = BuildDropIn(
                 unit, timeouts, mountPoints, order is not null && order.FindAfterChainToTarget(unit) is null ? successor : null);
@@ -215,6 +219,16 @@ internal sealed class UnitDropIns(string directory, ChildProcesses children, Kee
 
         return isChanged;
     }
+
+    /// <summary>
+    /// The present conditions stay until the daemon has sent the configuration to a restarted keeper, and while a hold defers a new mount.
+    /// </summary>
+    private IReadOnlyList<string> ChooseConditions(string unit, IReadOnlyList<string> present) =>
+        _mountPoints.GetValueOrDefault(unit) is not { } configured
+        || (_holds.GetValueOrDefault(unit)?.IsSet == true
+            && configured.Except(present).Any(static at => MountTable.Read().FindAt(at) is null))
+            ? present
+            : configured;
 
     /// <summary>
     /// Returns the unit before which the cluster's units are ordered. The target orders a shutdown only while it is active, and units
