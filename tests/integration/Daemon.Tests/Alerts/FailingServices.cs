@@ -39,6 +39,8 @@ internal sealed class FailingServices
         }
     }
 
+    public void SetNonCritical() => _services["job"] = _services["job"] with { FailsAlone = true };
+
     public void SetRunning(bool isRunning) => _services["job"] = _services["job"] with { IsRunning = isRunning };
 
     /// <summary>Replaces the problems. An outage of job also affects job-ip.</summary>

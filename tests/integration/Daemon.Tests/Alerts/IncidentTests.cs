@@ -93,6 +93,16 @@ public sealed class IncidentTests
     }
 
     [Fact]
+    public void Failures_of_a_non_critical_member_withhold_no_move()
+    {
+        _services.SetNonCritical();
+        _services.Crash(runSeconds: 3, forSeconds: 36);
+        _cluster.Run(seconds: 6);
+
+        Assert.Equal(["n2", "n3", "n1"], ListMoves());
+    }
+
+    [Fact]
     public void Failures_of_other_services_and_fencings_are_sent_at_once()
     {
         _services.Crash(runSeconds: 3, forSeconds: 400);

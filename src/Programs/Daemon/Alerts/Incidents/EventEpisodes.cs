@@ -168,12 +168,12 @@ internal sealed class EventEpisodes
         return record.Key == failure.Key ? failure : null;
     }
 
-    /// <summary>While a member of its group is failing, a service's first move is sent, and those that have another cause.</summary>
+    /// <summary>While a critical member of its group fails, a service's first move is sent, and those with another cause.</summary>
     private AlertEvent? AdmitMove(AlertEvent alert)
     {
         var group = _facts.GetGroup(alert.About);
         var episodes = _open.Values.Select(static each => each.Record)
-            .Where(each => Incident.IsOfService(each.Incident) && _facts.GetGroup(Incident.GetSubject(each.Incident)) == group).ToList();
+            .Where(each => Incident.IsOfService(each.Incident) && CanMove(Incident.GetSubject(each.Incident), group)).ToList();
         if (episodes.Count == 0 || alert is not { From: { } from, Node: { } node }) return alert;
         var episode = episodes.Find(each => each.Moves.Any(move => move.Resource == alert.About)) ?? episodes[0];
         var last = episode.Moves.FirstOrDefault(move => move.Resource == alert.About);
@@ -195,6 +195,9 @@ internal sealed class EventEpisodes
         });
         return isWithheld ? null : alert with { Incident = episode.Incident };
     }
+
+    private bool CanMove(string service, string group) =>
+        _facts.GetGroup(service) == group && _facts.Services.GetValueOrDefault(service) is not { FailsAlone: true };
 
     private bool HasRecovered(OpenEpisode open, bool wasCritical)
     {

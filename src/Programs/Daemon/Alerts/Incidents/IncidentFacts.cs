@@ -16,6 +16,9 @@ internal sealed record ServiceFacts(string Group, string? Owner, bool IsRunning)
     /// <summary>The nodes on which it has recently failed.</summary>
     public IReadOnlyList<string> FailedOn { get; init; } = [];
 
+    /// <summary>It is not critical for its group, so its failures move nothing.</summary>
+    public bool FailsAlone { get; init; }
+
     public string? RunsOn => IsRunning ? Owner : null;
 }
 
@@ -46,6 +49,7 @@ internal sealed record IncidentFacts(IReadOnlyDictionary<string, ServiceFacts> S
             {
                 MovedTo = NameOf(groups.FindHead(resource).MovedTo),
                 FailedOn = [.. resource.Failures.Select(failure => nameOf(failure.Key))],
+                FailsAlone = groups.ListPathToHead(resource).Any(static each => each.Spec is { FailsAlone: true, With: not null }),
             };
 
         string? NameOf(NodeId? node) => node is { } id ? nameOf(id) : null;
