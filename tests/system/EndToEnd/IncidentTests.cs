@@ -22,7 +22,7 @@ public sealed class IncidentTests
         var pid = $"membership-incidents-{Environment.ProcessId}";
         await using var cluster = new LoopbackCluster(3, $"resources:\n{Web.Replace("PID", pid, StringComparison.Ordinal)}");
         await cluster.StartAllAsync();
-        await WaitForEventAsync(cluster, "web is running on n1", "node n1 is the first preferred node");
+        await WaitForEventAsync(cluster, "web is running on n1", "node n1 was the first preferred node");
 
         using (var web = Process.GetProcessById(int.Parse(await File.ReadAllTextAsync($"/tmp/{pid}"), CultureInfo.InvariantCulture)))
             web.Kill();

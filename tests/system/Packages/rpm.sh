@@ -64,8 +64,9 @@ check "the versions are equal" test "$(query --queryformat '%{VERSION}' "$main")
 check "glibc $glibc is required" grep -qxF "glibc >= $glibc" <(query --requires "$main")
 check "the manual states that floor" grep -qF "glibc $glibc" "$repository/docs/reference/installation.md"
 check "OpenSSL 3 is required" grep -qxF 'libssl.so.3()(64bit)' <(query --requires "$main")
-check "both formats recommend nftables" \
-    test "$(query --recommends "$main") $(dpkg-deb --field "$packages"/membership_*.deb Recommends)" = "nftables nftables"
+check "the rpm recommends the CA certificates and nftables" test "$(query --recommends "$main" | xargs)" = "ca-certificates nftables"
+check "the Debian package recommends the same" \
+    test "$(dpkg-deb --field "$packages"/membership_*.deb Recommends)" = "ca-certificates, nftables"
 
 mkdir -p "$root"/{usr,dev,run/systemd/system,var/tmp,var/lib/membership} "$work"/{upper,overlay}
 mount -t overlay overlay -o "lowerdir=/usr,upperdir=$work/upper,workdir=$work/overlay" "$root/usr"
