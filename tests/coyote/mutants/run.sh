@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Plants each bug of this folder into a copy of the tree and lets those look for it who should find it.
+# Plants each bug of this folder into a copy of the tree, one copy for each processor, and runs the tests that must find it.
 #   tests/coyote/mutants/run.sh [--cpu SECONDS] [--base SEED] [--shard K/N] [--finder FINDER] [--check] [NAME...]
 #
 #   --cpu SECONDS   processor time a finder may spend on one bug (default 60; four times that for all but the explorer)
@@ -50,25 +50,22 @@ done
 export MEMBERSHIP_TEST_DEPTH=deep   # randomized tests run all their seeds
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 scratch=$(mktemp -d)
-trap 'rm -rf "$scratch"' EXIT
-
-# What the finders are built from, without what earlier builds left behind. One copy for all: each build only does again what a bug touches.
-(cd "$root" && tar -c --exclude=bin --exclude=obj .editorconfig global.json Directory.* BannedSymbols.Core.txt LICENSE README.md src proto packaging docs tests) | tar -x -C "$scratch"
+trap 'summarize; rm -rf "$scratch"' EXIT
 cd "$scratch"
+touch results    # a line "passed" or "failed" for each control and each bug
+ended=0
 
-passed=0 failed=0 ended=0
+count() { echo "$1" >> "$scratch/results"; }
 
+# In a worker, this ends only that worker.
 broken() {
     echo "$*" >&2
     [[ ! -e build.log ]] || cat build.log >&2
-    echo "$passed passed, $((failed + 1)) failed, 0 skipped"
+    count failed
     exit 70
 }
 
-# Builds a project and what it needs.
-build() {
-    nice dotnet build "$1" -c Release -clp:ErrorsOnly -nodeReuse:false -p:RunAnalyzers=false -p:TreatWarningsAsErrors=false > build.log 2>&1
-}
+summarize() { echo "$(grep -c passed "$scratch/results") passed, $(grep -c failed "$scratch/results") failed, 0 skipped"; }
 
 # Builds what a bug is in, alone, and puts it beside the finder: a bug changes the inside of one assembly.
 plant() {
@@ -138,7 +135,7 @@ simulate() {
 unit() {
     local project filter
     IFS=: read -r _ project filter <<< "$1"
-    timed $((4 * cpu)) dotnet test "$project" -c Release --no-build --nologo ${filter:+--filter "FullyQualifiedName~$filter"} --logger "console;verbosity=minimal" -- xUnit.StopOnFail=true
+    timed $((4 * cpu)) dotnet test "$project/bin/Release/net10.0/$(basename "$project"/*.csproj .csproj).dll" --nologo ${filter:+--filter "FullyQualifiedName~$filter"} --logger "console;verbosity=minimal" -- xUnit.StopOnFail=true
     what=$(grep -m1 -oP '^\s*(\[xUnit.*\]\s+)?(Failed )?\K[\w.]+(?=.*\[(FAIL|[<0-9].*s)\])' run.log | sed 's/.*\.//; s/_/ /g' || true)
     # StopOnFail can crash the test host before it has named the failed test. The summary then says "Passed!", so the exit code decides.
     if [[ ! $what ]] && { ((ended != 0)) || ! grep -q '^Passed!' run.log; }; then
@@ -221,50 +218,33 @@ done
 
 if [[ $check == yes ]]; then
     for patch in "${bugs[@]}"; do
-        patch --dry-run -p1 -s -F0 < "$patch" || broken "$(basename "$patch" .patch) no longer applies; renew it"
-        passed=$((passed + 1))
+        patch -d "$root" --dry-run -p1 -s -F0 < "$patch" || broken "$(basename "$patch" .patch) no longer applies; renew it"
     done
-    echo "$passed bugs can be planted"
-    echo "1 passed, 0 failed, 0 skipped"
+    echo "${#bugs[@]} bugs can be planted"
+    count passed
     exit 0
 fi
 
-echo "seeds drawn from $base; at most $cpu s of processor time for an explorer, and $((4 * cpu)) s for the other finders"
-echo
-echo "| planted bug | found by | first violation | processor, s |"
-echo "|---|---|---|---|"
-
-# The control: everybody who will be asked, on the tree as it is.
-cpu_each=$cpu
-controls=$(for patch in "${bugs[@]}"; do finders_of "$patch"; done | tr ' ' '\n' | sort -u)
-for finder in $controls; do
-    project=$(project_of "$finder") || broken "unknown finder $finder"
-    cpu=$cpu_each
-    [[ $finder == unit:* ]] || cpu=$(((cpu + 3) / 4))   # tests run to their end
-    if [[ ! -d control/$project ]]; then
-        build "$project" || broken "$project does not build"
-        mkdir -p "control/$project" && cp -r "$project/bin" "control/$project/"
-    fi
-    if ask "$finder" "control/$project"; then found=yes; else found=no; fi
-    if [[ $found == yes ]]; then
-        row "none (control)" "$finder" "$what" "$spent"
-        failed=$((failed + 1))
+# The control: a finder on the tree as it is.
+run_control() {
+    local cpu=$cpu
+    [[ $1 == unit:* ]] || cpu=$(((cpu + 3) / 4))   # tests run to their end
+    if ask "$1" "control/$(project_of "$1")"; then
+        row "none (control)" "$1" "$what" "$spent"
+        count failed
     else
-        row "none (control)" "nobody ($finder)" - "$spent"
-        passed=$((passed + 1))
+        row "none (control)" "nobody ($1)" - "$spent"
+        count passed
     fi
-done
+}
 
-cpu=$cpu_each
-for patch in "${bugs[@]}"; do
-    name=$(basename "$patch" .patch)
-    patch -p1 -s -F0 < "$patch" || broken "$name no longer applies; renew it"
-    sources=$(patched_projects "$patch")
-    found=""
-    tried=""
-    for finder in $(finders_of "$patch"); do
+run_mutant() {
+    local name finder project source found='' tried=''
+    name=$(basename "$1" .patch)
+    patch -p1 -s -F0 < "$1" || broken "$name no longer applies; renew it"
+    for finder in $(finders_of "$1"); do
         project=$(project_of "$finder")
-        for source in $sources; do plant "$source" "$project" || broken "$name does not build"; done
+        for source in $(patched_projects "$1"); do plant "$source" "$project" || broken "$name does not build"; done
         if ask "$finder"; then found=$finder; fi
         restore "$project"
         [[ ! $found ]] || break
@@ -272,13 +252,50 @@ for patch in "${bugs[@]}"; do
     done
     if [[ $found ]]; then
         row "$name" "$found" "$what" "$spent"
-        passed=$((passed + 1))
+        count passed
     else
         row "$name" "**nobody**" "$tried" "$spent"
-        failed=$((failed + 1))
+        count failed
     fi
-    patch -R -p1 -s -F0 < "$patch"
+    patch -R -p1 -s -F0 < "$1"
+}
+
+# Succeeds in the first worker that asks for the task.
+claim() { mkdir "$scratch/claimed-${1//\//-}" 2>/dev/null; }
+
+# work FOLDER: runs the tasks that no other worker has claimed, in its own copy of the tree.
+work() {
+    local finder patch
+    cp -a control "$1"
+    cd "$1"
+    ln -s ../control control
+    for finder in $finders; do if claim "$finder"; then run_control "$finder"; fi; done
+    for patch in "${bugs[@]}"; do if claim "${patch##*/}"; then run_mutant "$patch"; fi; done
+}
+
+# The finders are built in the checkout, where that is usually done already. The copy has their output and that of the product, so that
+# only the assembly with the bug is compiled again.
+finders=$(for patch in "${bugs[@]}"; do finders_of "$patch"; done | tr ' ' '\n' | sort -u)
+projects=$(for finder in $finders; do project_of "$finder" || broken "unknown finder $finder"; done | sort -u)
+for project in $projects; do
+    dotnet build "$root/$project" -c Release -clp:ErrorsOnly -nodeReuse:false > build.log 2>&1 || broken "$project does not build"
 done
+mkdir control
+# shellcheck disable=SC2086  # one project in each word
+(cd "$root" && cp -a --parents .editorconfig global.json Directory.* BannedSymbols.Core.txt LICENSE README.md src proto packaging docs \
+    tests/support $projects "$scratch/control")
+
+echo "seeds drawn from $base; at most $cpu s of processor time for an explorer, and $((4 * cpu)) s for the other finders"
 echo
-echo "$passed passed, $failed failed, 0 skipped"
-((failed == 0))
+echo "| planted bug | found by | first violation | processor, s |"
+echo "|---|---|---|---|"
+
+workers=() code=0
+for worker in $(seq "$(nproc)"); do
+    work "worker-$worker" &
+    workers+=($!)
+done
+for worker in "${workers[@]}"; do wait "$worker" || code=70; done
+echo
+((code == 0)) || exit "$code"
+! grep -q failed results
