@@ -30,10 +30,14 @@ def summarize(tables: dict[str, Table]) -> str:
     headlines = [
         ("Virtual IP downtime after a power loss, s", tables["failover"], 0),
         ("Time with two owners of the IP when the daemon freezes for 6 s, s", tables["failover"], 2),
+        ("Downtime of 500 virtual IPs in a planned move, s", tables["large-set"], 1),
+        ("Downtime of 500 virtual IPs in a failback, s", tables["large-set"], 2),
         ("Exclusion of a frozen node from a cluster of 32, s", tables["size"], -1),
         ("Locks acquired and released per second, one client", tables["locks"], 0),
         ("Ordered 1 KiB messages per second, one sender", tables["messaging"], 1),
         ("Pipelined writes per second to three replicas", tables["state"], 0),
+        ("A read of the ASP.NET cache with three instances, µs", tables["aspnet"], 0),
+        ("A lone write to that cache, µs", tables["aspnet"], 2),
     ]
     rows = [[title, table.list_ours(row), table.list_peers(row)] for title, table, row in headlines]
     return format_cells(["Measurement", "Membership", "Others"], rows)

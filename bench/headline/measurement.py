@@ -18,11 +18,14 @@ BENCHMARKS = {
     "messaging": "bench/peers/run.sh --rounds 3 --seconds 1.5 --warmup 0.7 --sizes 64,1024 "
     f"--systems corosync-rr,corosync,membership-cpg-native,bridge-native --out {RESULTS}/messaging",
     "state": f"{_DOTNET} bench/state",
+    "aspnet": f"{_DOTNET} bench/aspnet -- --json",
     "locks": f"{_DOTNET} bench/locks -- --seconds 2 --rounds 3",
     "failover": f"{_DOTNET} bench/failover -- --json --rounds 5 --rows power-off,frozen,moved,heal,many-off,disk-off,disk-crash",
     "disturbances": f"{_DOTNET} bench/disturbances -- --parallel 3 --rows switch-3,switch-6,cable-1,cable-6,pause-1,pause-6,two-failures",
     "keepalived-import": f"{_DOTNET} bench/disturbances -- --rounds 3 --rows power-off --systems keepalived-pair,imported-keepalived-pair",
     "heartbeat-import": f"{_DOTNET} bench/disturbances -- --rounds 3 --rows stop --systems heartbeat,imported-heartbeat",
+    "large-set": f"{_DOTNET} bench/failover -- --json --rounds 5 --parallel 1 --systems imported-keepalived,keepalived "
+    "--rows large-set-off,large-set-moved,large-set-failback",
     "membership-3": "bench/scale/run.sh membership 3 --json",
     "corosync-3": f"bench/scale/run.sh corosync 3 --rounds 1 {_SIZE}",
     "pacemaker-3": "bench/scale/run.sh pacemaker 3 --rounds 0 --json",

@@ -13,7 +13,7 @@ if (($# == 0)); then
     rm -rf .build/headline
     packaging/debian/build.sh --programs
 fi
-for project in state locks failover disturbances; do
+for project in state aspnet locks failover disturbances; do
     echo "compiling bench/$project ..."
     dotnet build "bench/$project" -c Release -v quiet -clp:NoSummary --disable-build-servers
 done

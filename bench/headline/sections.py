@@ -14,9 +14,11 @@ def read_tables() -> dict[str, Table]:
     return {
         "messaging": read_messaging(),
         "state": read_state(),
+        "aspnet": read_aspnet(),
         "locks": read_locks(),
         "failover": read_failover(),
         "imports": read_imports(),
+        "large-set": read_large_set(),
         "size": read_size(),
         "idle": read_idle(),
     }
@@ -61,6 +63,18 @@ def read_state() -> Table:
         for line in parse_markdown(read_output("state"))
     ]
     return Table(columns[:1], columns[1:], rows)
+
+
+def read_aspnet() -> Table:
+    rows = [
+        Row(
+            f"{line['instances']} instances: {line['measurement']}",
+            {"Membership": line["membership"], "Redis": line["redis"]},
+            "/s" in line["measurement"],
+        )
+        for line in parse_json_lines(read_output("aspnet"))
+    ]
+    return Table(["Membership"], ["Redis"], rows)
 
 
 def read_locks() -> Table:
@@ -114,6 +128,17 @@ def read_imports() -> Table:
         create_row("heartbeat's owner stops cleanly, with `deadtime 10`", "heartbeat-import"),
     ]
     return Table(["Membership"], ["The original"], rows)
+
+
+def read_large_set() -> Table:
+    columns = {"imported-keepalived": "Membership", "keepalived": "keepalived"}
+    titles = {"large-set-off": "The master loses power", "large-set-moved": "A planned move", "large-set-failback": "A failback"}
+    cases = json.loads(read_output("large-set"))["cases"]
+    rows = [
+        Row(title, {columns[case["system"]]: case["time_s"] for case in cases if case["row"] == scenario})
+        for scenario, title in titles.items()
+    ]
+    return Table(["Membership"], ["keepalived"], rows)
 
 
 def format_disturbances() -> str:
