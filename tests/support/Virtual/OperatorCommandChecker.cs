@@ -42,6 +42,9 @@ internal sealed class OperatorCommandChecker(SimulatedCluster world)
         /// <summary>The resource has been configured since the command. Otherwise it is refused, or has ended with the resource.</summary>
         public bool IsBinding { get; set; }
 
+        /// <summary>Another command may have this effect too. It can override an earlier command, but is never checked itself.</summary>
+        public bool IsImplied { get; init; }
+
         public long SettledAt { get; set; } = long.MaxValue;
 
         /// <summary>The era of the primary view in which the command was acknowledged, or 0 if it never was.</summary>
@@ -66,13 +69,21 @@ internal sealed class OperatorCommandChecker(SimulatedCluster world)
         {
             IsBinding = host.ReportedResources is { } state && subject.IsSetIn(state) is not null,
         });
+        if (operation is not Operation.Standby { IsOn: true }) return;
+
+        // The standby of the last absent node keeps the nodes online that this history knows as online.
+        var online = world.Hosts.Select(static each => each.Id).Except([subject.Node, .. host.ReportedResources?.Standby ?? []]);
+        foreach (var node in online)
+            _commands.Add(new Command(host, host.DaemonGeneration, number, subject with { Node = node }, IsOn: false, world.Now)
+            {
+                IsImplied = true,
+            });
     }
 
     public void OnAcknowledged(SimulatedHost host, ulong number, LogPosition position)
     {
-        if (_commands.Find(command => command.Host == host && command.Generation == host.DaemonGeneration && command.Number == number)
-            is { } done)
-            (done.SettledAt, done.Era) = (world.Now, position.Era);
+        foreach (var done in _commands.Where(each => (each.Host, each.Generation, each.Number) == (host, host.DaemonGeneration, number)))
+            (done.SettledAt, done.Era) = (world.Now, done.IsImplied ? 0 : position.Era);
     }
 
     /// <summary>Records that a daemon has ended, so the outcome of its pending commands will never be reported.</summary>

@@ -66,6 +66,39 @@ public sealed class MergedCommandTests
         Assert.Equal([new NodeId(1)], _cluster[1].Failover.State.Standby);
     }
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    public void Nodes_that_have_put_each_other_into_standby_keep_the_later_one_online(int lastAlone)
+    {
+        foreach (var (node, absent) in ((int, ushort)[])[(1, 2), (2, 1)])
+        {
+            ServeAlone(node);
+            _cluster[node].SubmitOperatorCommand(new Operation.Standby(new NodeId(absent), true));
+            _cluster.Settle();
+        }
+
+        ServeAlone(lastAlone);
+
+        Merge();
+
+        Assert.Equal([new NodeId(1)], _cluster[1].Failover.State.Standby);
+        Assert.True(_cluster[2].HoldsResource("web"));
+    }
+
+    [Fact]
+    public void Standby_of_both_nodes_by_one_history_takes_effect_at_the_merge()
+    {
+        ServeAlone(1);
+        foreach (var node in (ushort[])[2, 1]) _cluster[1].SubmitOperatorCommand(new Operation.Standby(new NodeId(node), true));
+        _cluster.Settle();
+        ServeAlone(2);
+
+        Merge();
+
+        Assert.Equal([new NodeId(1), new NodeId(2)], _cluster[2].Failover.State.Standby);
+    }
+
     [Fact]
     public void Merged_hold_gives_no_second_owner()
     {

@@ -148,6 +148,7 @@ internal readonly struct OperationDispatcher(TableState state)
             case Operation.Standby standby:
                 SetStandby(standby);
                 Record(standby);
+                if (standby.IsOn && !state.Nodes.IsMember(standby.Node)) RecordLastOnlineNodes();
                 break;
             case Operation.ConfigurationRead read: state.Members[sender] = member with { Digest = read.Digest }; break;
             case Operation.ReadinessReport readiness: state.Members[sender] = member.WithNotReady(readiness.NotReady); break;
@@ -180,6 +181,17 @@ internal readonly struct OperationDispatcher(TableState state)
     {
         if (standby.IsOn) state.Standby.Add(standby.Node);
         else state.Standby.Remove(standby.Node);
+    }
+
+    /// <summary>
+    /// The standby of the last absent node also means that the members are to serve. Otherwise a standby that they have missed would
+    /// leave no node online after a merge.
+    /// </summary>
+    private void RecordLastOnlineNodes()
+    {
+        var online = state.Nodes.AllNodes.Except(state.Standby).ToList();
+        if (!online.TrueForAll(state.Nodes.IsMember)) return;
+        foreach (var node in online) Record(new Operation.Standby(node, IsOn: false));
     }
 
     private void Record(Operation command)
