@@ -142,6 +142,31 @@ public class UnitSetTests
         Assert.Equal(0, host.Execute("test", "-e", "/run/stopped"));
     }
 
+    [SystemdTheory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Forced_stop_of_a_unit_that_only_cleans_up_afterwards_runs_no_signal_handler(bool isFrozen)
+    {
+        await using var host = await Host.StartAsync("""
+            [Service]
+            ExecStart=/bin/sh -c 'trap ": >/run/handled" TERM; : >/run/ready; sleep 1000 & wait'
+            ExecStopPost=/bin/sh -c 'sleep 0.3 && touch /run/stopped'
+            Restart=always
+
+            """ + (isFrozen ? "" : "WatchdogSec=1h\n"));
+        await Eventually.HoldsAsync("the handler be installed", WaitTimeout, () => host.Execute("test", "-e", "/run/ready") == 0);
+
+        if (isFrozen)
+        {
+            await host.SuspendAsync();
+            await host.Daemon.StopResourceAsync("app", 1);
+        }
+        else host.Keeper.GrantLease(TimeSpan.FromMilliseconds(1));
+
+        await host.Daemon.WaitForStoppedAsync(1);
+        Assert.Equal((1, 0), (host.Execute("test", "-e", "/run/handled"), host.Execute("test", "-e", "/run/stopped")));
+    }
+
     [SystemdFact]
     public async Task Frozen_unit_loses_all_its_processes_although_systemd_cannot_be_reached()
     {

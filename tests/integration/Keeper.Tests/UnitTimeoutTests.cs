@@ -69,7 +69,9 @@ public class UnitTimeoutTests
 
         await daemon.WatchReadinessAsync(new KeeperCommand.AddReadinessTarget("db", "systemd", Settings) { StopTimeoutMs = 100 });
 
-        Assert.False((await daemon.WaitForStoppedAsync(1)).Failed);
+        var stopped = await daemon.WaitForStoppedAsync(1);
+        Assert.False(stopped.Failed);
+        Assert.EndsWith("it was killed, because it had not stopped within 0.1 s", stopped.Reason, StringComparison.Ordinal);
     }
 
     [SystemdTheory]

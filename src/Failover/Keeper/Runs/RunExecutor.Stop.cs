@@ -88,7 +88,9 @@ internal sealed partial class RunExecutor
         try
         {
             await _resource.StopAsync(cause.Timeout);
-            return new RunEvent.Stopped();
+            return _resource.Find<IExplainsSlowStop>()?.KilledAfter is { } limit
+                ? new RunEvent.Stopped($"it was killed, because it had not stopped within {limit.TotalSeconds} s")
+                : new RunEvent.Stopped();
         }
         catch (StopException e) when (e.Obstacle == StopObstacle.Foreign)
         {

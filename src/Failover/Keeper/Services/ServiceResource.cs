@@ -61,6 +61,8 @@ internal abstract class ServiceResource
         ? $"the ExecStop= or ExecStopPost= of unit {unit} is still running, and only the unit's TimeoutStopSec= limits it"
         : null;
 
+    public TimeSpan? KilledAfter { get; private set; }
+
     public TimeSpan? HealthCheckInterval => TimeSpan.FromMilliseconds(_settings.CheckIntervalMs);
 
     public TimeSpan StartTimeout => Timeouts.Start;
@@ -197,14 +199,17 @@ internal abstract class ServiceResource
         {
             Commands.OpenOutput();
             var requestedAt = Time.GetTimestamp();
-            TimeSpan GetRemaining() =>
-                (Timeouts.GetStop(timeout) is var own && own < limit ? own : limit) - Time.GetElapsedTime(requestedAt);
+            TimeSpan GetLimit() => Timeouts.GetStop(timeout) is var own && own < limit ? own : limit;
+            TimeSpan GetRemaining() => GetLimit() - Time.GetElapsedTime(requestedAt);
             bool MustForce() => _forceStop.IsCancellationRequested || GetRemaining() <= TimeSpan.Zero;
             bool IsOverdue() => Time.GetElapsedTime(requestedAt) >= timeout;
             async Task StopUntilConfirmedAsync()
             {
                 while (!await TryStopAsync(MustForce(), GetRemaining, IsOverdue()))
+                {
                     await Task.WhenAny(Task.Delay(StopRetryInterval, Time, _forceStop.Token));
+                    if (MustForce() && !_forceStop.IsCancellationRequested) KilledAfter ??= GetLimit();
+                }
             }
 
             _mustForceStop = MustForce;

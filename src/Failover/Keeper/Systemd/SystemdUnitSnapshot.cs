@@ -90,6 +90,10 @@ internal sealed class SystemdUnitSnapshot
     public bool NeedsStopCommands =>
         !DeclaresWorkload("internal") && _stopCommands.Concat(_stopPostCommands).Any(static command => !command.OnlySignalsMainProcess);
 
+    /// <summary>Whether the main process must live until the stop begins. systemd runs <c>ExecStopPost=</c> even after a kill.</summary>
+    public bool StopNeedsMainProcess =>
+        NeedsStopCommands && (HasExternalWorkload || _stopCommands.Any(static command => !command.OnlySignalsMainProcess));
+
     /// <summary>Whether only the unit's main process can stop the external workload, by forwarding systemd's SIGTERM.</summary>
     public bool NeedsSigterm =>
         HasExternalWorkload && !HasNoMainProcess

@@ -73,7 +73,7 @@ internal sealed class UnitStopper(UnitSet units, ServiceCommandRunner commands, 
                 var isFrozen = group.IsFrozen;
                 if (isFrozen) _wereFrozen.Add(report.Name);
                 var byPause = group.ListProcessKeys()
-                    .ToLookup(process => report.NeedsStopCommands && (!isFrozen || process.Id == report.MainPid));
+                    .ToLookup(process => isFrozen ? report.StopNeedsMainProcess && process.Id == report.MainPid : report.NeedsStopCommands);
                 ProcessFamily.Pause(byPause[true]);
                 ProcessFamily.Signal(byPause[false], ProcessCalls.SignalKill);
             }
@@ -83,7 +83,7 @@ internal sealed class UnitStopper(UnitSet units, ServiceCommandRunner commands, 
     /// <summary>Stops the units that <see cref="KillOrPause"/> has killed and that systemd would start again.</summary>
     public async Task PreventRestartsAsync()
     {
-        string[] names = [.. from unit in units.Members where unit.IsRestartedBySystemd && !unit.NeedsStopCommands select unit.Name];
+        string[] names = [.. from unit in units.Members where unit.IsRestartedBySystemd && WasMainKilled(unit) select unit.Name];
         if (names.Length > 0) await QueueStopFirstAsync(names);
     }
 
@@ -167,6 +167,11 @@ internal sealed class UnitStopper(UnitSet units, ServiceCommandRunner commands, 
         return null;
     }
 
+    private bool WasMainKilled(SystemdUnitSnapshot report)
+    {
+        lock (_gate) return !(_wereFrozen.Contains(report.Name) ? report.StopNeedsMainProcess : report.NeedsStopCommands);
+    }
+
     /// <summary>Queues stops that wait for no other job. If this fails, the ordinary stop command still applies.</summary>
     private Task<string?> QueueStopFirstAsync(string[] names) => commands.QueryTextAsync(
         [SystemdService.SystemctlPath, "stop", "--no-block", "--job-mode=ignore-dependencies", "--", .. names], CancellationToken.None);
@@ -194,9 +199,8 @@ internal sealed class UnitStopper(UnitSet units, ServiceCommandRunner commands, 
     private void SignalUnitProcesses(SystemdUnitSnapshot report, List<ProcessEntry> processes, bool protectStopCommands)
     {
         var stopping = FindDescendants(protectStopCommands ? report.StopCommandPid : 0, processes);
-        var paused = protectStopCommands && SystemdService.IsRunningOrStarting(report.ActiveState) && report.ActiveState != "activating"
-            ? report.MainPid
-            : 0;
+        var isRunning = SystemdService.IsRunningOrStarting(report.ActiveState) && report.ActiveState != "activating";
+        var paused = isRunning && report.StopNeedsMainProcess ? report.MainPid : 0;
         IEnumerable<ProcessKey> Keys(Func<int, bool> predicate) =>
             processes.Select(static each => each.Key).Where(key => predicate(key.Id));
         lock (_gate)
