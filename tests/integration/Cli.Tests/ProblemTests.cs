@@ -243,6 +243,19 @@ public sealed class ProblemTests
     }
 
     [Fact]
+    public async Task Check_problems_exports_each_part_of_an_outage_once()
+    {
+        var status = SampleClusterStatuses.Healthy();
+        string[] ids = ["resource-down:db", "resource-down:ip"];
+        status.Problems.Add(new Problem { Id = ids[0], Level = ProblemLevel.Critical, MergedIds = { ids } });
+        status.Problems.Add(new Problem { Id = ids[1], Level = ProblemLevel.Critical, ShownWith = ids[0] });
+
+        var run = await Run(status, "check", "problems", "--format", "prometheus");
+
+        Assert.All(ids, id => Assert.Single(run.Output.Split('\n'), line => line.Contains($"id=\"{id}\"", StringComparison.Ordinal)));
+    }
+
+    [Fact]
     public async Task Check_problems_is_critical_for_a_critical_problem_unless_it_is_hidden()
     {
         var minority = await Run(SampleClusterStatuses.NoQuorum(), "check", "problems");

@@ -14,7 +14,7 @@ internal static class ClusterFindings
     /// <summary>Returns the problems that the daemon reports, most severe first, followed by the checks that passed.</summary>
     public static IReadOnlyList<DoctorFinding> FromStatus(GetStatusResponse status)
     {
-        List<DoctorFinding> reported = [.. ProblemList.FromStatus(status).All.Select(FromProblem)];
+        List<DoctorFinding> reported = [.. ProblemList.FromStatus(status).Shown.Select(FromProblem)];
         return [.. reported, .. GetPassedChecks(status).Where(passed => reported.TrueForAll(finding => finding.Check != passed.Check))];
     }
 

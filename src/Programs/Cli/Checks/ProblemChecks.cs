@@ -28,11 +28,12 @@ internal static class ProblemChecks
             : string.Join(" ", counted.Take(ListedProblemsMax).Select(static problem => problem.Text))
                 + (counted.Count > ListedProblemsMax ? $" And {counted.Count - ListedProblemsMax} more." : "");
         var hiddenCount = problems.Hidden.Count();
+        var listedIds = problems.All.Select(static problem => problem.Id).ToHashSet();
         return new CheckResult("problems", state, hiddenCount > 0 ? $"{message} ({hiddenCount} hidden)" : message,
             [("problems", count), ("critical", criticalCount), ("hidden", hiddenCount)],
             [
                 new CheckMetric("problems", "Number of cluster problems, excluding notes and hidden problems.", count),
-                .. problems.All.SelectMany(static problem => problem.MergedIds.DefaultIfEmpty(problem.Id).Select(id =>
+                .. problems.All.SelectMany(problem => problem.MergedIds.Except(listedIds).Prepend(problem.Id).Select(id =>
                     new CheckMetric(
                         "problem", "1 for each current problem, 0 while it is hidden.", problem.HiddenMs > 0 ? 0 : 1, ("id", id),
                         ("level", Run.KebabCaseEnumNames.Format(problem.Level))))),

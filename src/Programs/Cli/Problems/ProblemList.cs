@@ -19,7 +19,7 @@ internal sealed class ProblemList
     public IEnumerable<Problem> Hidden => Shown.Where(static problem => problem.HiddenMs > 0);
 
     /// <summary>The problems for which no other in this list stands.</summary>
-    private IEnumerable<Problem> Shown =>
+    public IEnumerable<Problem> Shown =>
         All.Where(problem => problem.ShownWith.Length == 0 || All.All(each => each.Id != problem.ShownWith));
 
     /// <summary>Returns the kind of a problem, which is the part of its ID before the first colon.</summary>

@@ -45,6 +45,7 @@ internal static class OutageProblems
             yield return problem with
             {
                 RootCause = firstByCause[cause],
+                WaitsFor = root.Spec.Name,
                 ListedAfter = resource.Outlook is Outlook.Until { Wait.Step: WaitStep.Probe } ? ProbeWaitListedAfter : TimeSpan.Zero,
             };
         }

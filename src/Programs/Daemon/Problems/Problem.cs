@@ -47,6 +47,9 @@ internal sealed record Problem(ProblemKind Kind, string Subject, ProblemLevel Le
     /// <summary>The resource under whose problem this one is shown, which may be its own subject. Null if it stands alone.</summary>
     public string? RootCause { get; init; }
 
+    /// <summary>For an outage, the resource at the end of the chain for which the subject waits, or else the subject.</summary>
+    public string? WaitsFor { get; init; }
+
     /// <summary>The id of a more precise diagnosis that replaces this problem if another member reports it, or null.</summary>
     public string? SupersededBy { get; init; }
 

@@ -19,6 +19,7 @@ internal sealed class ProblemRegistry(NodeId self, TimeProvider time, MemberRepo
     private readonly Dictionary<string, long> _firstSeenAtById = [];   // by problem id: when this node first detected it
     private IReadOnlyList<V1.Problem> _problems = [];   // copy-on-write: a published list is never modified
     private Dictionary<string, string> _rootCauses = [];   // by problem id; replaced together with the list
+    private Dictionary<string, string> _waitChains = [];   // likewise; equal for the outages that are hidden together
     private volatile IReadOnlyList<V1.Problem> _published = [];
     private bool _hasChanged;
     private int _changeCount;
@@ -65,13 +66,14 @@ internal sealed class ProblemRegistry(NodeId self, TimeProvider time, MemberRepo
 
     /// <summary>
     /// Hides a problem for the given duration; a duration of zero shows it again. The id of a merged problem stands for all of its
-    /// parts. Returns null if there is no such problem.
+    /// parts, but that of an outage only for those of its kind that wait for the same resource. Returns null if there is no such problem.
     /// </summary>
     public V1.Problem? Hide(string id, TimeSpan duration)
     {
         lock (_gate)
         {
-            var listed = ListMerged().Concat(_problems).FirstOrDefault(each => each.Id == id);
+            var related = _problems.Where(each => _waitChains.GetValueOrDefault(each.Id) == _waitChains.GetValueOrDefault(id)).ToList();
+            var listed = Merge(related).Concat(related).FirstOrDefault(each => each.Id == id);
             if (listed?.Clone() is not { } found) return null;
             HashSet<string> ids = [id, .. found.MergedIds];
             foreach (var each in ids) Hidden.Hide(each, duration, time.GetUtcNow());
@@ -87,7 +89,7 @@ internal sealed class ProblemRegistry(NodeId self, TimeProvider time, MemberRepo
     /// <summary>Returns the current problems for display, with equal notes and the outages of one cause merged.</summary>
     public IReadOnlyList<V1.Problem> ListMerged()
     {
-        lock (_gate) return NoteMerger.Merge(OutageMerger.Merge(_problems, _rootCauses));
+        lock (_gate) return Merge(_problems);
     }
 
     /// <summary>Rebuilds the list from the locally detected problems and the members' latest reports.</summary>
@@ -110,6 +112,8 @@ internal sealed class ProblemRegistry(NodeId self, TimeProvider time, MemberRepo
             RemoveSupersededProblems(all, detected);
             _rootCauses = detected.Where(static problem => problem.RootCause is not null)
                 .ToDictionary(static problem => problem.Id, static problem => problem.RootCause ?? "");
+            _waitChains = detected.Where(static problem => problem.WaitsFor is not null)
+                .ToDictionary(static problem => problem.Id, static problem => problem.Kind.FormatId(problem.WaitsFor ?? ""));
             Hidden.RemoveExpired(now);
             foreach (var (id, candidate) in all) candidate.Problem.HiddenMs = (long)Hidden.GetRemainingTime(id, now).TotalMilliseconds;
             Volatile.Write(ref _problems, [.. all.Values.Select(static candidate => candidate.Problem)
@@ -137,6 +141,9 @@ internal sealed class ProblemRegistry(NodeId self, TimeProvider time, MemberRepo
             _publishedFingerprint = fingerprint;
         }
     }
+
+    private IReadOnlyList<V1.Problem> Merge(IReadOnlyList<V1.Problem> problems) =>
+        NoteMerger.Merge(OutageMerger.Merge(problems, _rootCauses));
 
     /// <summary>Removes the problems that have not lasted long enough yet, and schedules another evaluation for them.</summary>
     private void RemoveBriefProblems(Dictionary<string, ProblemCandidate> all, IEnumerable<Problem> detected)

@@ -39,6 +39,34 @@ public sealed class OutageProblemsTests
     }
 
     [Fact]
+    public void Hiding_an_outage_hides_its_dependents_but_no_service_that_only_needs_the_same_remedy()
+    {
+        var lab = FailoverTestCluster.CreateFormed(3, $"{Group}; shop");
+        for (var node = 1; node <= 3; node++) lab.SetStandby(node);
+        lab.RunForSeconds(5);
+        var registry = CreateRegistry(lab);
+
+        var hidden = registry.Hide("resource-down:data", TimeSpan.FromHours(1));
+
+        Assert.Equal(["resource-down:data", "resource-down:db", "resource-down:ip"], hidden?.MergedIds);
+        Assert.Equal("resource-down:shop", Assert.Single(registry.Problems, static problem => problem.HiddenMs == 0).Id);
+    }
+
+    [Fact]
+    public void Hiding_a_slow_start_does_not_hide_the_outages_of_its_dependents()
+    {
+        var lab = FailoverTestCluster.CreateFormed(3, "idle only=2");
+        lab[1].ResourcesThatHangOnStart.Add("db");
+        lab.ReloadResources("idle only=2; db prefer=1; ip with=db");
+        lab.RunForSeconds(10);
+        var registry = CreateRegistry(lab);
+
+        registry.Hide("resource-moving:db", TimeSpan.FromHours(1));
+
+        Assert.Equal("resource-down:ip", Assert.Single(registry.Problems, static problem => problem.HiddenMs == 0).Id);
+    }
+
+    [Fact]
     public void Retry_of_a_resource_that_has_failed_everywhere_does_not_end_its_outage()
     {
         var (lab, history) = (FailoverTestCluster.CreateFormed(3, "db only=1 restarts=0"), new ResourceHistory());
@@ -102,12 +130,14 @@ public sealed class OutageProblemsTests
         Assert.Equal(("resource-moving:db", command), (shown.Id, shown.Command));
     }
 
-    private static IReadOnlyList<V1.Problem> List(FailoverTestCluster lab)
+    private static IReadOnlyList<V1.Problem> List(FailoverTestCluster lab) => CreateRegistry(lab).ListMerged();
+
+    private static ProblemRegistry CreateRegistry(FailoverTestCluster lab)
     {
         var node = lab[2];
         var facts = new ProblemFactsBuilder(3) { Resources = node.Failover.State, ResourceTime = lab.Now }.Facts;
         var registry = new ReportingMember(node.Id, new FakeTimeProvider()).Registry;
         registry.RebuildProblemList([.. OutageProblems.Detect(facts), .. ResourceProblems.Detect(facts)]);
-        return registry.ListMerged();
+        return registry;
     }
 }
