@@ -79,7 +79,7 @@ internal sealed class AlertOutbox(AlertSender self, AlertReceiver receiver)
     /// <summary>Removes the events that other members have delivered.</summary>
     public void RemoveDelivered(Func<ulong, bool> hasReceipt)
     {
-        if (_pending.RemoveAll(each => hasReceipt(each.Receipt)) > 0) ForgetFailure();
+        if (_pending.RemoveAll(each => hasReceipt(each.Receipt)) > 0) Reset();
     }
 
     /// <summary>Gives up on the events that are too old or too many, and returns their number.</summary>
@@ -100,7 +100,7 @@ internal sealed class AlertOutbox(AlertSender self, AlertReceiver receiver)
     public IReadOnlyList<AlertEvent>? TakeBatch(TimeSpan now, IReadOnlySet<AlertSender> present, bool hasOpenIncidents)
     {
         if (!hasOpenIncidents) _refreshAt = now + RefreshInterval;
-        if (_inFlight is not null || now < _notBefore || now < PausedUntil) return null;
+        if (_inFlight is not null || now < _notBefore || IsPaused(now)) return null;
         var own = _pending.Where(each => IsOwnTurn(each, now, present)).Take(BatchSize).ToList();
         var isDue = own.Count > 0 ? now - own[0].Since >= BatchDelay : Receiver.Format == AlertFormat.Alertmanager && now >= _refreshAt;
         if (!isDue) return null;
@@ -116,7 +116,7 @@ internal sealed class AlertOutbox(AlertSender self, AlertReceiver receiver)
         _inFlight = null;
         if (batch.Count == 0)
         {
-            if (error is null) ForgetFailure();
+            if (error is null) Reset();
             return [];
         }
 
@@ -129,18 +129,16 @@ internal sealed class AlertOutbox(AlertSender self, AlertReceiver receiver)
         }
 
         _pending.RemoveAll(batch.Contains);
-        (Error, _retryDelay, _notBefore) = (null, FirstRetryDelay, batch.Count < BatchSize ? now + Pause : now);
+        _notBefore = batch.Count < BatchSize ? now + Pause : now;
+        Reset();
         return batch.ConvertAll(static each => each.Receipt);
     }
 
-    /// <summary>Ends the problem and the pause, because the receiver has accepted a test or has new settings.</summary>
-    public void Reset()
-    {
-        ForgetFailure();
-        PausedUntil = TimeSpan.Zero;
-    }
+    /// <summary>Ends the problem and the pause, because the receiver has accepted a message or has new settings.</summary>
+    public void Reset() => (Error, _retryDelay, PausedUntil) = (null, FirstRetryDelay, TimeSpan.Zero);
 
-    private void ForgetFailure() => (Error, _retryDelay) = (null, FirstRetryDelay);
+    /// <summary>An event that is about to expire gets its last attempts despite the pause.</summary>
+    private bool IsPaused(TimeSpan now) => now < PausedUntil && _pending.TrueForAll(each => now - each.Since < Receiver.RetryFor - Pause);
 
     private bool IsOwnTurn(Pending pending, TimeSpan now, IReadOnlySet<AlertSender> present)
     {

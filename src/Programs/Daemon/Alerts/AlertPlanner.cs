@@ -55,7 +55,7 @@ internal sealed class AlertPlanner(AlertSender self, IAlertEffects effects)
     private readonly SortedDictionary<string, AlertOutbox> _outboxes = new(StringComparer.Ordinal);
     private readonly Dictionary<string, AlertOutbox> _sending = [];   // by receiver; the outbox may have been removed since
     private readonly Queue<(ulong Receipt, TimeSpan At)> _receipts = [];
-    private readonly Dictionary<string, ReceiverPause> _pauses = [];   // that receivers have asked this node for
+    private readonly Dictionary<string, ReceiverPause> _pauses = [];   // that receivers have asked this node for, or that it has ended
     private Dictionary<AlertSender, Peer> _peers = [];
     private IncidentTracker _incidents = new();
     private DateTimeOffset _clock;
@@ -101,8 +101,7 @@ internal sealed class AlertPlanner(AlertSender self, IAlertEffects effects)
         _hasNews |= receipts.Count > 0;
         if (result.RetryAfter <= TimeSpan.Zero) return;
         outbox.PauseFor(now, result.RetryAfter);
-        _pauses[receiver] = new() { AskedUnixMs = _clock.ToUnixTimeMilliseconds(), LengthMs = (long)result.RetryAfter.TotalMilliseconds };
-        _hasNews = true;
+        ReportPause(receiver, result.RetryAfter);
     }
 
     /// <summary>Returns the events to save for the next daemon.</summary>
@@ -113,7 +112,19 @@ internal sealed class AlertPlanner(AlertSender self, IAlertEffects effects)
         return from outbox in _outboxes from alert in outbox.Value.Waiting.Concat(admitted) select new WaitingAlert(outbox.Key, alert);
     }
 
-    public void OnTestSucceeded(string receiver) => _outboxes.GetValueOrDefault(receiver)?.Reset();
+    public void OnTestSucceeded(string receiver)
+    {
+        if (!_outboxes.TryGetValue(receiver, out var outbox)) return;
+        if (outbox.PausedUntil > TimeSpan.Zero) ReportPause(receiver, TimeSpan.Zero);
+        outbox.Reset();
+    }
+
+    /// <param name="length">Zero ends the pause.</param>
+    private void ReportPause(string receiver, TimeSpan length)
+    {
+        _pauses[receiver] = new() { AskedUnixMs = _clock.ToUnixTimeMilliseconds(), LengthMs = (long)length.TotalMilliseconds };
+        _hasNews = true;
+    }
 
     private void Configure(IReadOnlyList<AlertReceiver> receivers)
     {
@@ -147,7 +158,8 @@ internal sealed class AlertPlanner(AlertSender self, IAlertEffects effects)
             foreach (var (receiver, pause) in report.Pauses.Where(each => known?.Report.Pauses.Contains(each) != true))
             {
                 var length = TimeSpan.FromMilliseconds(Math.Clamp(pause.LengthMs, 0, int.MaxValue));
-                _outboxes.GetValueOrDefault(receiver)?.PauseFor(now, length);
+                if (length > TimeSpan.Zero) _outboxes.GetValueOrDefault(receiver)?.PauseFor(now, length);
+                else if (known is not null) _outboxes.GetValueOrDefault(receiver)?.Reset();
             }
 
             var declared = _incidents.Merge(report);
@@ -177,7 +189,8 @@ internal sealed class AlertPlanner(AlertSender self, IAlertEffects effects)
         foreach (var alert in events) outbox.Add(now, alert, senders);
         outbox.RemoveDelivered(receipt => _peers.Values.Any(peer => peer.Receipts.Contains(receipt)));
         if (outbox.DropExcess(now) is > 0 and var count) effects.Dropped(outbox.Receiver, count);
-        if (now >= outbox.PausedUntil) _isReportStale |= _pauses.Remove(outbox.Receiver.Name);
+        if (now >= outbox.PausedUntil && _pauses.GetValueOrDefault(outbox.Receiver.Name) is { LengthMs: > 0 })
+            _isReportStale |= _pauses.Remove(outbox.Receiver.Name);
         if (_sending.ContainsKey(outbox.Receiver.Name)) return;
         var open = allOpen.FindAll(each => outbox.Receiver.Events.Contains(each.Kind));
         if (outbox.TakeBatch(now, senders.ToHashSet(), open.Count > 0) is not { } batch) return;

@@ -128,6 +128,38 @@ public sealed class AlertSendingTests
     }
 
     [Fact]
+    public void Test_that_succeeds_on_one_member_ends_the_pause_on_all()
+    {
+        (_cluster.Answer, _cluster.RetryAfter) = ((_, _) => _cluster.Attempts.Count > 0, TimeSpan.FromHours(1));
+        _cluster.Observe("a");
+        _cluster.Run(seconds: 20);
+
+        _cluster[3].Planner.OnTestSucceeded("ops");
+        _cluster.Run(seconds: 5);
+        _cluster.Stop(1);
+        _cluster.Stop(3);
+        _cluster.Observe("b");
+        _cluster.Run(seconds: 30);
+
+        Assert.Equal(["n1: a", "n2: b"], _cluster.Delivered);
+    }
+
+    [Fact]
+    public void Event_that_would_expire_during_a_pause_is_sent_before()
+    {
+        foreach (var node in (int[])[1, 2, 3]) _cluster[node].Receivers = [AlertCluster.Ops with { RetryFor = TimeSpan.FromMinutes(5) }];
+        (_cluster.Answer, _cluster.RetryAfter) = ((_, _) => _cluster.Attempts.Count > 0, TimeSpan.FromHours(1));
+        _cluster.Observe("a");
+        _cluster.Run(seconds: 300);
+
+        // The accepted message has ended the pause on the other members too.
+        _cluster.Observe("b");
+        _cluster.Run(seconds: 30);
+
+        Assert.Equal(["n2: a", "n1: b"], _cluster.Delivered);
+    }
+
+    [Fact]
     public void Flood_keeps_the_newest_events_and_is_split_into_messages()
     {
         for (var i = 0; i < AlertOutbox.PendingMax + 50; i++) _cluster.Observe($"{i}");

@@ -93,6 +93,18 @@ public sealed class IncidentTests
     }
 
     [Fact]
+    public void Single_failure_withholds_no_move()
+    {
+        _services.Fail();
+        _services.Move("n2");
+        _cluster.Run(seconds: 1);
+        _services.Move("n1");
+        _cluster.Run(seconds: 6);
+
+        Assert.Equal(["n2", "n1"], ListMoves());
+    }
+
+    [Fact]
     public void Failures_of_a_non_critical_member_withhold_no_move()
     {
         _services.SetNonCritical();

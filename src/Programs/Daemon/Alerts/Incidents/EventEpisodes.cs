@@ -168,7 +168,7 @@ internal sealed class EventEpisodes
         return record.Key == failure.Key ? failure : null;
     }
 
-    /// <summary>While a critical member of its group fails, a service's first move is sent, and those with another cause.</summary>
+    /// <summary>While a critical member of its group keeps failing, only a first move is sent, and those with another cause.</summary>
     private AlertEvent? AdmitMove(AlertEvent alert)
     {
         var group = _facts.GetGroup(alert.About);
@@ -180,7 +180,8 @@ internal sealed class EventEpisodes
 
         // An outage that began with a failure keeps that cause, even if an operator or the loss of a node decides where it ends.
         var orderedTo = _facts.Services.GetValueOrDefault(alert.About)?.MovedTo == node ? node : last?.OrderedTo ?? "";
-        var isWithheld = last is not null && (last.Key != alert.Key || last.IsWithheld) && !alert.HasOutsideCause
+        var keepsFailing = episodes.Exists(static each => each.FailureCount > 1);
+        var isWithheld = keepsFailing && last is not null && (last.Key != alert.Key || last.IsWithheld) && !alert.HasOutsideCause
             && orderedTo == last.OrderedTo && !_facts.Absent.Contains(from) && !_facts.Standby.Contains(from);
         if (last is not null) episode.Moves.Remove(last);
         episode.Moves.Add(new EpisodeMove
