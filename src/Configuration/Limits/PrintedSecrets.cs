@@ -16,8 +16,10 @@ public static partial class PrintedSecrets
     private static bool IsSecret(string name) => name[0] == '-' ? InlineSecrets.IsSecretOption(name) : InlineSecrets.IsSecretName(name);
 
     /// <summary>Matches a name and its value as on a command line, in JSON or in YAML, but not <c>/path/name: error</c>.</summary>
+    /// <remarks>The words with which an error message usually continues are not a value.</remarks>
     [GeneratedRegex("""
         (?<![\w-]) (?: (?<name>(?>[\w-]+)) ["']? [ ]? (?: = | (?<!/\S{0,256}): ) [ ]? | (?<name>-(?>[\w-]+)) [ ]+ )
+        (?! (?<=:[ ]) (?i:permission[ ]denied|no[ ]such|expired|invalid|incorrect|missing|required) (?![^\s,;]) )
         (?= "(?<value>[^"\n]{1,256}) | '(?<value>[^'\n]{1,256}) | (?!(?:Basic|Bearer)[ ]) (?<value>[^\s"']{0,255}[^\s"'),;]) )
         """, RegexOptions.IgnorePatternWhitespace)]
     private static partial Regex NamedValuePattern();
