@@ -16,9 +16,6 @@ internal sealed class ArchiveBacklog(DataDirectory data, PostgresServer server, 
     /// <summary>How long a former primary's archiver may begin further files, and how long it then has for its last one.</summary>
     private static readonly TimeSpan ArchiverGrace = TimeSpan.FromSeconds(2), LastFileGrace = TimeSpan.FromSeconds(5);
 
-    /// <summary>An archiver that finishes no file in this time does not delay a stop any longer.</summary>
-    private static readonly TimeSpan ArchiverPatience = TimeSpan.FromSeconds(10);
-
     private CancellationTokenSource _interrupt = new();
     private Task _work = Task.CompletedTask;
     private ulong? _promotedAt;
@@ -57,18 +54,6 @@ internal sealed class ArchiveBacklog(DataDirectory data, PostgresServer server, 
         }
 
         await server.KillArchiverAsync(cancellationToken);
-    }
-
-    /// <summary>Lets the archiver of a primary that has shut down finish, because the copy may not start again.</summary>
-    public async Task WaitWhileArchiverProgressesAsync(TimeSpan timeout)
-    {
-        var (began, before) = (run.Time.GetTimestamp(), int.MaxValue);
-        while (server.IsRunning && archive.ListReady().Count is var left && left < before)
-        {
-            var rest = timeout - run.Time.GetElapsedTime(began);
-            await server.WaitForExitAsync(rest < ArchiverPatience ? rest : ArchiverPatience, CancellationToken.None);
-            before = left;
-        }
     }
 
     private async Task RunAsync(Func<CancellationToken, Task> work, CancellationToken cancellationToken)

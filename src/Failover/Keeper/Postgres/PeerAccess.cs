@@ -107,7 +107,7 @@ internal sealed class PeerAccess(PostgresSettings settings, OwnedFiles files, Po
         var (role, verifier) = ($"\"{settings.ReplicationUser}\"", ScramVerifier.Create(password));
         string[] transaction =
         [
-            $"select {ServerConnection.CommitLocally}",
+            "set local synchronous_commit = local",   // prints nothing, so that an error is the first line
             $"{(hasRole ? "alter" : "create")} role {role} login replication password '{verifier}'",
             $"grant execute on function {string.Join(", ", RewindFunctions)} to {role}", $"grant connect on database postgres to {role}",
         ];

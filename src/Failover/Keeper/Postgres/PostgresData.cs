@@ -215,8 +215,9 @@ internal sealed class PostgresData : IReplicatedData
     public async Task StopAsync(TimeSpan timeout)
     {
         await DemoteAsync(timeout);
-        if (_state is Archiving) await _backlog.WaitWhileArchiverProgressesAsync(timeout);
-        await _server.StopAsync(Observer.HasGivenUp || _state is Archiving ? TimeSpan.Zero : timeout);
+
+        // The archiver gets the whole timeout, because a command that is killed can leave a truncated segment in the archive.
+        await _server.StopAsync(Observer.HasGivenUp && _state is not Archiving ? TimeSpan.Zero : timeout);
         _server.Log.Close();
     }
 

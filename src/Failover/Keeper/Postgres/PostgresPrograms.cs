@@ -34,7 +34,11 @@ internal sealed class PostgresPrograms(PostgresSettings settings, DataDirectory 
 
     /// <summary>Returns the request for a <c>psql</c> that reads statements from its input, and continues after an error.</summary>
     public SpawnRequest CreateSessionRequest(Dictionary<string, string> connection) => CreateRequest(
-        "psql", ["-XAtqw"], new(AddSessionOptions(connection, "-c lock_timeout=500ms -c log_statement=none")) { ["LC_ALL"] = "C" });
+        "psql", ["-XAtqw"],
+        new(AddSessionOptions(connection, "-c lock_timeout=500ms -c log_statement=none -c log_min_error_statement=panic"))
+        {
+            ["LC_ALL"] = "C",
+        });
 
     /// <summary>Runs a program to its end and returns its output.</summary>
     /// <exception cref="ResourceException">The program has failed or timed out. The message quotes its error.</exception>

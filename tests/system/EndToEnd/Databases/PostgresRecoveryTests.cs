@@ -157,6 +157,24 @@ public sealed class PostgresRecoveryTests(ITestOutputHelper output)
         await hosts.RunAsync("n1", $"test -z \"$(ls {DataDirectory}.membership-wal/unarchived)\"; mbr status", isRepeated: true);
     });
 
+    [LabFact]
+    public Task Stop_lets_a_slow_archive_command_finish_its_file() => RunAsync(static async (cluster, hosts) =>
+    {
+        const string Archive = "/run/postgresql/archive";
+        foreach (var node in Nodes) await hosts.RunAsync(node, $"install -d -o postgres {Archive}");
+        await ApplyAsync(
+            hosts,
+            $"$a \\      archive_mode: on\\n      archive_command: touch {Archive}/%f; test ! -e /run/slow || sleep 14; cp %p {Archive}");
+        await hosts.RunAsync("n1", "mbr resource restart db");
+        Assert.Equal("n1", await cluster.WaitForSyncAsync());
+        await hosts.RunAsync("n1", $"touch /run/slow; {Psql} -c \"select from pg_logical_emit_message(true, 'a', '')\"");
+
+        await hosts.RunAsync("n1", "mbr resource stop db@n1");
+
+        Assert.NotEmpty(await hosts.RunAsync("n1", $"find {Archive} -size 16M"));
+        Assert.Empty(await hosts.RunAsync("n1", $"find {Archive} -type f -empty"));
+    });
+
     /// <summary>Returns a value that a rewind keeps, and a full copy changes.</summary>
     private static Task<string> ReadDirectoryIdAsync(ManualHosts hosts, string node) =>
         hosts.RunAsync(node, $"stat -c '%i %W' {DataDirectory}/base");
