@@ -210,10 +210,12 @@ public sealed record CopySet(ResourceSpec Spec, IReadOnlyList<DataCopy> Copies, 
         && GetSyncState(copy) is SyncState.InSync or SyncState.Async;
 
     /// <summary>Returns true if there is no primary, and the copy on a node may lack acknowledged writes.</summary>
-    /// <param name="isBeingRead">The record is in doubt for a moment in many failovers, which must not interrupt the readers.</param>
+    /// <param name="isBeingRead">
+    /// The record is in doubt for a moment in many failovers, and never lists an asynchronous copy. Neither must interrupt the readers.
+    /// </param>
     internal bool MayBeStale(NodeId node, bool isBeingRead) =>
         ComparesHistories && Primary is null && (Record is { } record
-            ? !record.HasNode(node) || !(IsCurrent || isBeingRead)
+            ? !(isBeingRead ? record.HasNode(node) || Replication.Async.Contains(node) : record.HasNode(node) && IsCurrent)
             : !isBeingRead && Copies.Any(static copy => copy.Report?.Branch > 0));
 
     /// <summary>Returns why the copy on a node cannot have the primary role, or null if it can.</summary>

@@ -212,9 +212,27 @@ public class RollingRestartTests
         Assert.Equal((ReasonCodes.NotInSync, null), (GetStatus(world, Name).Code, GetStatus(world, Reader).Owner));
     }
 
-    internal static (SimulatedCluster World, CopyScenario Scenario) Boot(
-        int copies, int minInSync = 1, TimeSpan? grace = null, Func<int, int>? choose = null)
+    [Fact]
+    public void Reader_keeps_running_on_an_asynchronous_copy_through_a_switchover_and_a_failover()
     {
+        var (world, _) = Boot(3, distant: [new NodeId(3)]);
+        Wait(world);
+        var before = GetStatus(world, Reader);
+
+        Move(world, 2);
+        Wait(world);
+        world.Hosts[1].LosePower();
+        Wait(world);
+
+        Assert.Equal(new NodeId(1), GetStatus(world, Name).Owner);
+        Assert.Equal((ResourceState.Running, before.StartNumber), (GetStatus(world, Reader).State, GetStatus(world, Reader).StartNumber));
+    }
+
+    /// <param name="distant">The nodes whose copies are asynchronous, and to which the reader is restricted.</param>
+    internal static (SimulatedCluster World, CopyScenario Scenario) Boot(
+        int copies, int minInSync = 1, TimeSpan? grace = null, Func<int, int>? choose = null, NodeId[]? distant = null)
+    {
+        var replication = new ReplicationSpec { MinInSync = minInSync, Async = distant ?? [] };
         var quorum = new QuorumOptions
         {
             Self = new NodeId(1),
@@ -225,8 +243,8 @@ public class RollingRestartTests
             Grace = grace,
             Resources =
             [
-                .. ReplicatedDatabase.CreateResources(copies, isExclusive: false, new ReplicationSpec { MinInSync = minInSync }),
-                new ResourceSpec(Reader, "ip", "{}") { WithCopy = [Name], WithSecondary = Name },
+                .. ReplicatedDatabase.CreateResources(copies, isExclusive: false, replication),
+                new ResourceSpec(Reader, "ip", "{}") { WithCopy = [Name], WithSecondary = Name, Only = distant ?? [] },
             ],
         };
         var world = new SimulatedCluster(options, 1, new KeyedHashCipherSuite());

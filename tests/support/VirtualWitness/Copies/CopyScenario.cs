@@ -206,7 +206,7 @@ public sealed class CopyScenario(SimulatedCluster world, Func<int, int> choose, 
     public bool IsHealthy() =>
         AreAllTogether() && Database.Copies.Count(static copy => copy.IsPrimary) == 1
         && Hosts.All(host => GetSet(host) is { OpenPrimary: not null, IsCurrent: true, Record.Voters.Count: 1 } set
-            && set.Copies.All(copy => copy.Report is not null && set.GetSyncState(copy) == SyncState.InSync));
+            && set.Copies.All(copy => copy.Report is not null && set.GetSyncState(copy) is SyncState.InSync or SyncState.Async));
 
     private Action Destroy(CopyFaults faults)
     {
