@@ -17,6 +17,9 @@ internal sealed class LagMonitor(ReplicaId self)
     /// <summary>The time on the list after which a replica's delay starts over.</summary>
     private const int PardonTicks = 2400;
 
+    /// <summary>The same for a replica that has only paused. Pauses that are further apart hold up the writers little.</summary>
+    private const int PausePardonTicks = 40;
+
     private readonly Dictionary<ReplicaId, int> _scores = [];
     private Dictionary<ReplicaId, (Laggard Entry, bool IsListed, long Since)> _laggards = [];
     private ReplicaId[] _suspects = [];
@@ -59,19 +62,20 @@ internal sealed class LagMonitor(ReplicaId self)
         !_laggards.TryGetValue(id, out var laggard) || laggard.Entry.DelayRounds == 0 || list.Count < GetNeeded(list)
         || (_ticks - laggard.Since >= laggard.Entry.DelayRounds && !_scores.ContainsKey(id));
 
-    /// <summary>Returns the laggards of the next record. One pause of a replica is only noted, and costs it no delay.</summary>
+    /// <summary>Returns the laggards of the next record. An isolated pause is only noted, and costs the replica no delay.</summary>
     public Laggard[] Update(ReplicaRecord record, IEnumerable<ReplicaEntry> dropped, ReplicaRoster roster)
     {
-        var earlier = record.Laggards.Where(laggard => !IsPardoned(laggard.Id)).ToList();
+        var earlier = record.Laggards.Where(laggard => !HasBeenListedFor(laggard.Id, PardonTicks)).ToList();
         return
         [
             .. dropped.Select(replica => new Laggard(replica.Id, GetDelay(replica.Id))).Concat(earlier)
                 .Where(laggard => roster.IsConnected(laggard.Id)).DistinctBy(static laggard => laggard.Id).Take(ReplicaRecord.LaggardsMax),
         ];
 
-        int GetDelay(ReplicaId id) => earlier.FindIndex(laggard => laggard.Id == id) is >= 0 and var index
-            ? Math.Clamp(2 * earlier[index].DelayRounds, DelayRoundsMin, DelayRoundsMax)
-            : IsSlow(id) ? DelayRoundsMin : 0;
+        int GetDelay(ReplicaId id) =>
+            earlier.FindIndex(laggard => laggard.Id == id) is >= 0 and var index && (IsSlow(id) || !HasBeenListedFor(id, PausePardonTicks))
+                ? Math.Clamp(2 * earlier[index].DelayRounds, DelayRoundsMin, DelayRoundsMax)
+                : IsSlow(id) ? DelayRoundsMin : 0;
     }
 
     private static int GetNeeded(IReadOnlyList<ReplicaEntry> list) =>
@@ -79,8 +83,8 @@ internal sealed class LagMonitor(ReplicaId self)
 
     private bool IsSlow(ReplicaId id) => _scores.GetValueOrDefault(id) >= SlowScore;
 
-    private bool IsPardoned(ReplicaId id) =>
-        _laggards.TryGetValue(id, out var laggard) && laggard.IsListed && _ticks - laggard.Since >= PardonTicks;
+    private bool HasBeenListedFor(ReplicaId id, int ticks) =>
+        _laggards.TryGetValue(id, out var laggard) && laggard.IsListed && _ticks - laggard.Since >= ticks;
 
     private IEnumerable<ReplicaId> FindAwaited(ReplicaLog log, long commits)
     {

@@ -149,6 +149,22 @@ public sealed class ReplicaLifeCycleTests
         Assert.Equal(ReplicaPhase.Active, world.Replicas[1].Core.Phase);
     }
 
+    [Theory]
+    [InlineData(2, 80)]
+    [InlineData(60, 0)]
+    public void Repeated_pauses_cost_a_delay_only_if_they_follow_closely(int ticksBetween, int lastDelay)
+    {
+        var world = new ReplicaWorld(3).Settle();
+
+        for (var pause = 0; pause < 4; pause++)
+        {
+            world.Settle().Run(ticksBetween);
+            world.DropByFreezing(1);
+        }
+
+        Assert.Equal(lastDelay, world.Record.Laggards.Single().DelayRounds);
+    }
+
     [Fact]
     public void Slow_replica_returns_at_once_when_the_list_needs_it()
     {
