@@ -187,6 +187,20 @@ public sealed class LeaseTests
     }
 
     [Fact]
+    public void Partition_that_relies_on_the_witness_counts_its_last_promise_to_an_absent_node()
+    {
+        var simulation = CreateCluster(2, o => o with { Witness = WitnessAlgorithm.FiftyFiftySplit, WitnessVotes = 1 });
+        FormViews(simulation, [1], [2]);
+        var (node, grantedAt, age) = (simulation.Nodes[0], simulation.Now + TimeSpan.FromSeconds(1), TimeSpan.FromMilliseconds(100));
+
+        node.Core!.OnWitnessResponse(
+            grantedAt, new WitnessResponse(node.CurrentRing!.Id, true, 1, "chosen") { LastPromiseOutsideRingAge = age }, node);
+        simulation.Quiesce();
+
+        Assert.Equal(grantedAt + -age, node.Core.State.LastPromiseOutsideView);
+    }
+
+    [Fact]
     public void Partition_that_relied_on_the_witness_waits_again_if_an_absent_node_may_have_had_its_votes()
     {
         var simulation = CreateCluster(4, o => o with { Witness = WitnessAlgorithm.FiftyFiftySplit, WitnessVotes = 1 });
