@@ -27,7 +27,7 @@ usage: ./test.sh [STAGE...]                 one build, the linters and the quick
 "next" runs the part whose last pass is oldest according to $record_file. Without "next" or a part, the tier runs for hours.
 "./test.sh TIER --help" describes the stages or parts of a tier. Options of "system" and "deep", before the parts:
   --programs FOLDER    build nothing, and test the programs in this folder, such as .build/native. Such runs can overlap.
-  --resume             leave out the xunit tests that passed in the part's last, failed run
+  --resume             leave out the xunit tests and the mutants that passed in the part's last, failed run
 
 END
     printf '%s\n' "stages: ${gate_stages[*]} fuzz" "daemons: ${daemons_stages[*]}" "system: ${system_parts[*]}" "deep: ${deep_parts[*]}" |

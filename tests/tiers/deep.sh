@@ -7,7 +7,7 @@ mutant_shards=12
 deep_parts=(fuzz activity simulator explore coyote exhaustive unit-seeds soak model activity-mutants)
 for ((shard = 1; shard <= mutant_shards; shard++)); do deep_parts+=("mutants-$shard"); done
 
-# The model checker needs no build, and the mutants are built in a copy of the tree.
+# The model checker needs no build, and the scripts of the mutants build what they need.
 prepare_deep() { [[ $* =~ ^((model|activity-mutants|mutants-[0-9]+)\ ?)+$ ]] || show_stage build uncounted build_solution; }
 
 simulate() {
@@ -69,4 +69,5 @@ deep_model() { docs/internals/protocol/model/check.sh .build/model deep; }
 deep_activity-mutants() { tests/tools/ActivitySearch/mutants/run.sh; }
 
 # Each mutant in tests/coyote/mutants must be detected by the test that it names. Each part takes a share of the mutants.
-deep_mutants() { tests/coyote/mutants/run.sh --shard "$1/$mutant_shards" --base "$MEMBERSHIP_TEST_SEED"; }
+# shellcheck disable=SC2154  # slow.sh sets "passes"
+deep_mutants() { tests/coyote/mutants/run.sh --shard "$1/$mutant_shards" --base "$MEMBERSHIP_TEST_SEED" --passes "$passes"; }

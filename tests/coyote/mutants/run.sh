@@ -1,11 +1,12 @@
 #!/usr/bin/env bash
 # Plants each bug of this folder into a copy of the tree, one copy for each processor, and runs the tests that must find it.
-#   tests/coyote/mutants/run.sh [--cpu SECONDS] [--base SEED] [--shard K/N] [--finder FINDER] [--check] [NAME...]
+#   tests/coyote/mutants/run.sh [--cpu SECONDS] [--base SEED] [--shard K/N] [--finder FINDER] [--passes FOLDER] [--check] [NAME...]
 #
 #   --cpu SECONDS   processor time a finder may spend on one bug (default 60; four times that for all but the explorer)
 #   --base SEED     fresh seeds are drawn from this one (default: drawn from the system, printed)
 #   --shard K/N     only the K-th of N equal shares of the mutants
 #   --finder FINDER only this finder looks: for the mutants that name it, or for those given as NAME
+#   --passes FOLDER notes each pass in this folder, and does not repeat those that it has already
 #   --check         only whether each bug still applies and names a finder; nobody looks for it
 #   NAME            only bugs whose file name begins so (01, 07-safe, ...)
 #
@@ -30,8 +31,9 @@ check=no
 shard=1 shards=1
 only=()
 forced=
+passes=
 
-usage() { sed -n '2,21s/^# \{0,1\}//p' "$0" >&2; exit 64; }
+usage() { sed -n '2,23s/^# \{0,1\}//p' "$0" >&2; exit 64; }
 
 while (($#)); do
     case "$1" in
@@ -41,6 +43,7 @@ while (($#)); do
             [[ ${2:-} =~ ^([1-9][0-9]*)/([1-9][0-9]*)$ ]] && ((BASH_REMATCH[1] <= BASH_REMATCH[2])) || usage
             shard=${BASH_REMATCH[1]} shards=${BASH_REMATCH[2]}; shift 2 ;;
         --finder) [[ ${2:-} ]] || usage; forced=$2; shift 2 ;;
+        --passes) [[ -d ${2:-} ]] || usage; passes=$(readlink -f "$2"); shift 2 ;;
         --check) check=yes; shift ;;
         -*) usage ;;
         *) only+=("$1"); shift ;;
@@ -55,7 +58,10 @@ cd "$scratch"
 touch results    # a line "passed" or "failed" for each control and each bug
 ended=0
 
-count() { echo "$1" >> "$scratch/results"; }
+count() {
+    echo "$1" >> "$scratch/results"
+    [[ $1 != passed || ! $passes || ! ${task:-} ]] || touch "$passes/$task"
+}
 
 # In a worker, this ends only that worker.
 broken() {
@@ -260,8 +266,12 @@ run_mutant() {
     patch -R -p1 -s -F0 < "$1"
 }
 
-# Succeeds in the first worker that asks for the task.
-claim() { mkdir "$scratch/claimed-${1//\//-}" 2>/dev/null; }
+# run_task NAME COMMAND...: runs the command, unless another worker has claimed the task, or it has passed in an earlier run.
+run_task() {
+    local task=${1//\//-}
+    mkdir "$scratch/claimed-$task" 2>/dev/null || return 0
+    if [[ $passes && -e $passes/$task ]]; then count passed; else "${@:2}"; fi
+}
 
 # work FOLDER: runs the tasks that no other worker has claimed, in its own copy of the tree.
 work() {
@@ -269,8 +279,8 @@ work() {
     cp -a control "$1"
     cd "$1"
     ln -s ../control control
-    for finder in $finders; do if claim "$finder"; then run_control "$finder"; fi; done
-    for patch in "${bugs[@]}"; do if claim "${patch##*/}"; then run_mutant "$patch"; fi; done
+    for finder in $finders; do run_task "$finder" run_control "$finder"; done
+    for patch in "${bugs[@]}"; do run_task "${patch##*/}" run_mutant "$patch"; done
 }
 
 # The finders are built in the checkout, where that is usually done already. The copy has their output and that of the product, so that
