@@ -1,6 +1,7 @@
 using Membership.Failover.Copies;
 using Membership.Links;
 using Membership.Quorum;
+using Membership.Replication;
 
 namespace Membership.Failover.Tests;
 
@@ -23,6 +24,35 @@ public sealed class RecordEntryTests
         var merged = RecordEntry.Merge(members.ToDictionary(static node => node, node => table.Remember(node)[0]), members, default);
 
         Assert.Equal(!hasLostDisk, merged.IsCurrent);
+    }
+
+    [Theory]
+    [InlineData(10, false, true)]
+    [InlineData(11, true, true)]
+    [InlineData(11, false, false)]
+    public void Returning_node_joins_a_stated_branch_unless_it_has_continued_without_the_promoted_copy(
+        ulong version, bool hasListedCopy, bool isHeir)
+    {
+        var voters = new RecordVoters([(Author, 2), (Other, 2)], WitnessVotes: 0, IsPair: true);
+        CopyId promoted = new(Author, 1), returning = new(Other, 2);
+        var stated = new InSyncRecord(2, [promoted], [Author], [voters])
+        {
+            Version = new LogPosition(20, 0),
+            Origin = new BranchOrigin(1, new LogPosition(10, 0), promoted),
+        };
+        var own = new InSyncRecord(1, hasListedCopy ? [promoted, returning] : [returning], [Other], [voters])
+        {
+            Version = new LogPosition(version, 0),
+        };
+        var reports = new Dictionary<NodeId, RememberedRecord>
+        {
+            [Author] = new("db", stated, Remembers: true, WasCurrent: true),
+            [Other] = new("db", own, Remembers: true, WasCurrent: false),
+        };
+
+        var merged = RecordEntry.Merge(reports, [Author, Other], default);
+
+        Assert.Equal(isHeir, merged.Heirs.Contains(Other));
     }
 
     /// <summary>A witness that has lost its disk begins another history, in which it uses the same grant numbers again.</summary>
