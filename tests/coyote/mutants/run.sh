@@ -238,6 +238,7 @@ run_control() {
     if ask "$1" "control/$(project_of "$1")"; then
         row "none (control)" "$1" "$what" "$spent"
         count failed
+        touch "$scratch/unreliable"
     else
         row "none (control)" "nobody ($1)" - "$spent"
         count passed
@@ -307,5 +308,9 @@ for worker in $(seq "$(nproc)"); do
 done
 for worker in "${workers[@]}"; do wait "$worker" || code=70; done
 echo
+
+# A finder that fails without a bug finds every bug, so those passes prove nothing.
+if [[ $passes ]] && { [[ -e unreliable ]] || ((code != 0)); }; then rm -f "$passes"/*.patch; fi
 ((code == 0)) || exit "$code"
+(($(wc -l < results) == $(wc -w <<< "$finders") + ${#bugs[@]})) || broken "some controls or bugs have no result"
 ! grep -q failed results

@@ -45,7 +45,7 @@ internal sealed class CoyoteTest(ITestOutputHelper output)
 
     private static void Fail(CoyoteRun run, string test, int seed, int iteration)
     {
-        var path = $".build/coyote/{test}-{seed}.trace";
+        var path = $".build/coyote/{test}-{seed}-{Environment.ProcessId}.trace";
         Directory.CreateDirectory(Path.Combine(RepositoryRoot, ".build/coyote"));
         File.WriteAllText(Path.Combine(RepositoryRoot, path), run.Trace);
         Assert.Fail($"""
