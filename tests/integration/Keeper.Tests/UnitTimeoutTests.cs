@@ -71,7 +71,7 @@ public class UnitTimeoutTests
 
         var stopped = await daemon.WaitForStoppedAsync(1);
         Assert.False(stopped.Failed);
-        Assert.EndsWith("it was killed, because it had not stopped within 0.1 s", stopped.Reason, StringComparison.Ordinal);
+        Assert.EndsWith("it had not stopped within 0.1 s, and was stopped by force", stopped.Reason, StringComparison.Ordinal);
     }
 
     [SystemdTheory]

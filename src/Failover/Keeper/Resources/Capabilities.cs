@@ -129,8 +129,8 @@ internal interface IExplainsSlowStop
     /// <summary>The reason why the stop has not finished after its timeout, or null if it is unknown. Thread-safe.</summary>
     string? OverdueStopReason { get; }
 
-    /// <summary>The time limit at which the stop has killed the resource, or null if it has not done so.</summary>
-    TimeSpan? KilledAfter { get; }
+    /// <summary>The time limit that the graceful stop has exceeded, or null.</summary>
+    TimeSpan? ForcedAfter { get; }
 }
 
 /// <summary>A resource whose own stop timeout can be cut short.</summary>

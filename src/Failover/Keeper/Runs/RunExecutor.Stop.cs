@@ -88,8 +88,8 @@ internal sealed partial class RunExecutor
         try
         {
             await _resource.StopAsync(cause.Timeout);
-            return _resource.Find<IExplainsSlowStop>()?.KilledAfter is { } limit
-                ? new RunEvent.Stopped($"it was killed, because it had not stopped within {limit.TotalSeconds} s")
+            return _resource.Find<IExplainsSlowStop>()?.ForcedAfter is { } limit
+                ? new RunEvent.Stopped($"it had not stopped within {limit.TotalSeconds} s, and was stopped by force")
                 : new RunEvent.Stopped();
         }
         catch (StopException e) when (e.Obstacle == StopObstacle.Foreign)

@@ -61,7 +61,7 @@ internal abstract class ServiceResource
         ? $"the ExecStop= or ExecStopPost= of unit {unit} is still running, and only the unit's TimeoutStopSec= limits it"
         : null;
 
-    public TimeSpan? KilledAfter { get; private set; }
+    public TimeSpan? ForcedAfter { get; private set; }
 
     public TimeSpan? HealthCheckInterval => TimeSpan.FromMilliseconds(_settings.CheckIntervalMs);
 
@@ -208,7 +208,7 @@ internal abstract class ServiceResource
                 while (!await TryStopAsync(MustForce(), GetRemaining, IsOverdue()))
                 {
                     await Task.WhenAny(Task.Delay(StopRetryInterval, Time, _forceStop.Token));
-                    if (MustForce() && !_forceStop.IsCancellationRequested) KilledAfter ??= GetLimit();
+                    if (MustForce() && !_forceStop.IsCancellationRequested) ForcedAfter ??= GetLimit();
                 }
             }
 

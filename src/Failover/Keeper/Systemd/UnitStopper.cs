@@ -112,7 +112,7 @@ internal sealed class UnitStopper(UnitSet units, ServiceCommandRunner commands, 
                 [.. (group?.ListProcessKeys() ?? []).Select(static key => ProcessEntry.Read(key.Id)).OfType<ProcessEntry>()];
             if (await units.RefreshAsync(earlier) is not { } report)
             {
-                KillMainIfFrozenBefore(earlier, processes);
+                KillMainUnlessNeeded(earlier, processes);
                 continue;
             }
 
@@ -186,12 +186,12 @@ internal sealed class UnitStopper(UnitSet units, ServiceCommandRunner commands, 
         return family;
     }
 
-    /// <summary>The end of a frozen unit does not wait for an unresponsive systemd, even if that skips its stop commands.</summary>
-    private void KillMainIfFrozenBefore(SystemdUnitSnapshot report, List<ProcessEntry> processes)
+    /// <summary>Does not wait for an unresponsive systemd. A frozen unit is killed even if that skips its stop commands.</summary>
+    private void KillMainUnlessNeeded(SystemdUnitSnapshot report, List<ProcessEntry> processes)
     {
         lock (_gate)
         {
-            if (!_wereFrozen.Contains(report.Name)) return;
+            if (!_wereFrozen.Contains(report.Name) && (report.StopNeedsMainProcess || report.HasExternalWorkload)) return;
             ProcessFamily.Signal(processes.Select(static each => each.Key).Where(key => key.Id == report.MainPid), ProcessCalls.SignalKill);
         }
     }
