@@ -76,10 +76,10 @@ internal sealed class AlertOutbox(AlertSender self, AlertReceiver receiver)
         _notBefore = now + Pause;
     }
 
-    /// <summary>Removes the events that other members have delivered.</summary>
+    /// <summary>Removes the events that other members have delivered. That ends no pause, which may be newer than the delivery.</summary>
     public void RemoveDelivered(Func<ulong, bool> hasReceipt)
     {
-        if (_pending.RemoveAll(each => hasReceipt(each.Receipt)) > 0) Reset();
+        if (_pending.RemoveAll(each => hasReceipt(each.Receipt)) > 0) ForgetFailure();
     }
 
     /// <summary>Gives up on the events that are too old or too many, and returns their number.</summary>
@@ -116,7 +116,7 @@ internal sealed class AlertOutbox(AlertSender self, AlertReceiver receiver)
         _inFlight = null;
         if (batch.Count == 0)
         {
-            if (error is null) Reset();
+            if (error is null) ForgetFailure();
             return [];
         }
 
@@ -129,13 +129,18 @@ internal sealed class AlertOutbox(AlertSender self, AlertReceiver receiver)
         }
 
         _pending.RemoveAll(batch.Contains);
-        _notBefore = batch.Count < BatchSize ? now + Pause : now;
-        Reset();
+        (Error, _retryDelay, _notBefore) = (null, FirstRetryDelay, batch.Count < BatchSize ? now + Pause : now);
         return batch.ConvertAll(static each => each.Receipt);
     }
 
     /// <summary>Ends the problem and the pause, because the receiver has accepted a message or has new settings.</summary>
-    public void Reset() => (Error, _retryDelay, PausedUntil) = (null, FirstRetryDelay, TimeSpan.Zero);
+    public void Reset()
+    {
+        ForgetFailure();
+        PausedUntil = TimeSpan.Zero;
+    }
+
+    private void ForgetFailure() => (Error, _retryDelay) = (null, FirstRetryDelay);
 
     /// <summary>An event that is about to expire gets its last attempts despite the pause.</summary>
     private bool IsPaused(TimeSpan now) => now < PausedUntil && _pending.TrueForAll(each => now - each.Since < Receiver.RetryFor - Pause);

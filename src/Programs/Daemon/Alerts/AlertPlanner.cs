@@ -99,6 +99,7 @@ internal sealed class AlertPlanner(AlertSender self, IAlertEffects effects)
         var receipts = outbox.Complete(now, result.Error);
         foreach (var receipt in receipts) _receipts.Enqueue((receipt, now));
         _hasNews |= receipts.Count > 0;
+        if (result.Error is null && now < outbox.PausedUntil) EndPause(outbox);
         if (result.RetryAfter <= TimeSpan.Zero) return;
         outbox.PauseFor(now, result.RetryAfter);
         ReportPause(receiver, result.RetryAfter);
@@ -114,8 +115,12 @@ internal sealed class AlertPlanner(AlertSender self, IAlertEffects effects)
 
     public void OnTestSucceeded(string receiver)
     {
-        if (!_outboxes.TryGetValue(receiver, out var outbox)) return;
-        if (outbox.PausedUntil > TimeSpan.Zero) ReportPause(receiver, TimeSpan.Zero);
+        if (_outboxes.TryGetValue(receiver, out var outbox)) EndPause(outbox);
+    }
+
+    private void EndPause(AlertOutbox outbox)
+    {
+        if (outbox.PausedUntil > TimeSpan.Zero) ReportPause(outbox.Receiver.Name, TimeSpan.Zero);
         outbox.Reset();
     }
 

@@ -160,6 +160,17 @@ public sealed class AlertSendingTests
     }
 
     [Fact]
+    public void Receipts_from_before_a_pause_do_not_end_it()
+    {
+        (_cluster.Answer, _cluster.RetryAfter) = ((_, _) => _cluster.Attempts.Count != 1, TimeSpan.FromMinutes(5));
+        for (var i = 0; i <= AlertOutbox.BatchMax; i++) _cluster.Observe($"{i}");
+
+        _cluster.Run(seconds: 280);
+
+        Assert.Equal([true, false], _cluster.Attempts.Select(static attempt => attempt.IsAccepted));
+    }
+
+    [Fact]
     public void Flood_keeps_the_newest_events_and_is_split_into_messages()
     {
         for (var i = 0; i < AlertOutbox.PendingMax + 50; i++) _cluster.Observe($"{i}");
