@@ -30,7 +30,8 @@ internal sealed class MembershipHealthProbe(MembershipClient client, IOptions<Me
         {
             var quorum = await client.GetQuorumAsync(cancellationToken).ConfigureAwait(false);
             var status = await client.GetStatusAsync(cancellationToken).ConfigureAwait(false);
-            var problems = status.Problems.Select(ClusterProblem.FromProto).Where(static problem => !problem.IsHidden);
+            var problems = status.Problems.Select(ClusterProblem.FromProto)
+                .Where(static problem => problem is { IsHidden: false, ShownWith: "" });
             lock (_gate)
             {
                 _unreachableSince = null;

@@ -9,7 +9,7 @@ namespace Membership.Client;
 /// <code>
 /// foreach (var problem in await client.Problems.ListAsync(cancellationToken))
 /// {
-///     if (!problem.IsHidden) Console.WriteLine($"{problem.Level}: {problem.Text} {problem.Next}");
+///     if (!problem.IsHidden &amp;&amp; problem.ShownWith == "") Console.WriteLine($"{problem.Level}: {problem.Text} {problem.Next}");
 /// }
 /// </code>
 /// </example>

@@ -128,6 +128,7 @@ public sealed class HostingTests
             .Add(new V1.Problem { Id = "disk-full:n2", Level = V1.ProblemLevel.Critical, Text = "The disk of n2 is full." });
         daemon.MembershipFake.Problems
             .Add(new V1.Problem { Id = "node-lost:n3", Level = V1.ProblemLevel.Warning, Text = "n3 was stopped.", HiddenMs = 1 });
+        daemon.MembershipFake.Problems.Add(new V1.Problem { Id = "resource-down:ip", Text = "ip waits.", ShownWith = "disk-full:n2" });
         await using var provider = CreateServices(daemon).BuildServiceProvider();
 
         var entry = (await provider.GetRequiredService<HealthCheckService>()
