@@ -8,6 +8,10 @@ namespace Membership.Keeper.Postgres;
 /// <summary>Finds PostgreSQL's programs, and runs them under the database's account in the copy's cgroup. Thread-safe.</summary>
 internal sealed class PostgresPrograms(PostgresSettings settings, DataDirectory data, RunContext run, ChildProcesses children)
 {
+    /// <summary>Keeps the session's statements out of the server's log, because one contains the verifier of a password.</summary>
+    private const string WithoutStatementLog = "-c log_statement=none -c log_min_error_statement=panic -c log_min_duration_statement=-1 "
+        + "-c log_min_duration_sample=-1 -c log_transaction_sample_rate=0";
+
     private const string DebianRoot = "/usr/lib/postgresql", OwnOomScore = "/proc/self/oom_score_adj";
 
     /// <summary>A shell uses higher exit codes for a command that it cannot run or that a signal has killed.</summary>
@@ -34,11 +38,7 @@ internal sealed class PostgresPrograms(PostgresSettings settings, DataDirectory 
 
     /// <summary>Returns the request for a <c>psql</c> that reads statements from its input, and continues after an error.</summary>
     public SpawnRequest CreateSessionRequest(Dictionary<string, string> connection) => CreateRequest(
-        "psql", ["-XAtqw"],
-        new(AddSessionOptions(connection, "-c lock_timeout=500ms -c log_statement=none -c log_min_error_statement=panic"))
-        {
-            ["LC_ALL"] = "C",
-        });
+        "psql", ["-XAtqw"], new(AddSessionOptions(connection, $"-c lock_timeout=500ms {WithoutStatementLog}")) { ["LC_ALL"] = "C" });
 
     /// <summary>Runs a program to its end and returns its output.</summary>
     /// <exception cref="ResourceException">The program has failed or timed out. The message quotes its error.</exception>
