@@ -173,6 +173,8 @@ public sealed class PostgresRecoveryTests(ITestOutputHelper output)
 
         Assert.NotEmpty(await hosts.RunAsync("n1", $"find {Archive} -size 16M"));
         Assert.Empty(await hosts.RunAsync("n1", $"find {Archive} -type f -empty"));
+        await hosts.RunAsync("n1", "rm /run/slow; mbr resource start db@n1");
+        await cluster.WaitForSyncAsync();
     });
 
     /// <summary>Returns a value that a rewind keeps, and a full copy changes.</summary>
