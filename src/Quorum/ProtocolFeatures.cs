@@ -154,4 +154,7 @@ public static class ProtocolFeatures
 
     /// <summary>A node that lacks a resource's secret file is not ready for it.</summary>
     public const uint MissingSecrets = ProtocolVersions.V7;
+
+    /// <summary>A merge keeps the restart lease and the timed grants that a member took while it was separated.</summary>
+    public const uint MergedLeases = ProtocolVersions.V7;
 }

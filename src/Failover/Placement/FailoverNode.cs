@@ -506,6 +506,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
             Copies = _copies.Reports,
             Records = Table.RememberRecords(_context.Self),
             Commands = Table.State.History.Commands,
+            Extensions = Table.GetLeaseExtensions(_context.Self),
         }.Write(writer);
 
     void IInlineReplicatedTable.Write(StateWriter writer) => Table.Write(writer);

@@ -1,3 +1,4 @@
+using Membership.Failover.Activity;
 using Membership.Links;
 using Membership.Quorum;
 
@@ -95,6 +96,9 @@ internal sealed record MemberReport(KeeperState Keeper, bool IsLeaving, ulong Di
     /// <summary>The operator commands in the member's own table that some node may not have stored.</summary>
     public IReadOnlyCollection<RecordedCommand> Commands { get; init; } = [];
 
+    /// <summary>The member's restart lease and timed grants, according to its own table.</summary>
+    public LeaseExtensions Extensions { get; init; } = LeaseExtensions.None;
+
     public void Write(StateWriter writer)
     {
         writer.WriteByte((byte)Keeper);
@@ -133,6 +137,7 @@ internal sealed record MemberReport(KeeperState Keeper, bool IsLeaving, ulong Di
         RememberedRecord.WriteAll(writer, Records);
         FencingRequest.WriteAll(writer, FencingRequests);
         RecordedCommand.WriteAll(writer, Commands);
+        Extensions.Write(writer);
     }
 
     public static MemberReport Read(NodeId node, ref StateReader reader)
@@ -156,6 +161,7 @@ internal sealed record MemberReport(KeeperState Keeper, bool IsLeaving, ulong Di
             Records = RememberedRecord.ReadAll(ref reader),
             FencingRequests = FencingRequest.ReadAll(ref reader),
             Commands = RecordedCommand.ReadAll(ref reader),
+            Extensions = LeaseExtensions.Read(ref reader),
         };
     }
 

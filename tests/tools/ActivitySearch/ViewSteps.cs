@@ -124,6 +124,7 @@ internal static class ViewSteps
             MayHave = host.IsFrozen ? TableMemories.GetGrantedTo(table, id) : [],
             Unmanaged = [.. from instance in table.Instances where instance.HasDoubt(id, DoubtCause.Unmanaged) select instance.Name],
             Memory = TableMemories.Collect(table),
+            Extensions = LeaseExtensions.Collect(table, id),
         };
         return new ReportingMember(id, host.Incarnation, report);
     }

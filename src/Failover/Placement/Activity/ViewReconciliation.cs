@@ -32,6 +32,7 @@ internal sealed class ViewReconciliation
         reconciliation.OutdateGrantsOfOtherPartitions();
         table.Nodes.InstallView(view, reconciliation.IsMerge);
         table.Disks.Reset();
+        reconciliation.UniteRestartLeases();
         foreach (var member in view.Members)
         {
             if (member.Report.IsAwaited) table.Disks.Await(view.Position);
@@ -55,6 +56,7 @@ internal sealed class ViewReconciliation
         var keepsReleases = started.Count == 0 && FollowsOnlyDepartures();
         var held = _view.Members.SelectMany(static member => member.Report.Held).ToLookup(static resource => resource.Name);
         UniteClaims();
+        UniteExtendedGrants();
         foreach (var instance in _table.Instances)
         {
             instance.IsReleasedInView &= keepsReleases;
@@ -138,6 +140,28 @@ internal sealed class ViewReconciliation
         else if (!TableMemories.ListHolders(_table, instance).Contains(node))
         {
             instance.SetDoubt(new Doubt(node, DoubtCause.LostGrant, _view.Position) { Terms = LeaseExpiryTerms.Unlimited });
+        }
+    }
+
+    private void UniteRestartLeases()
+    {
+        foreach (var member in _fromOtherPartitions)
+        {
+            if (member.Report.Extensions.Restart is { } lease) Nodes.RestartLeases[member.Node] = lease;
+        }
+    }
+
+    /// <summary>A clear view does not show that these grants have ended, because they last longer than their node's lease.</summary>
+    private void UniteExtendedGrants()
+    {
+        foreach (var member in _fromOtherPartitions.Where(static member => !HasKeeperAnswered(member)))
+        {
+            foreach (var (name, terms) in member.Report.Extensions.Grants)
+            {
+                if (_table.Find(name) is not { } instance) continue;
+                var lost = instance.FindDoubt(member.Node, DoubtCause.LostGrant) ?? new(member.Node, DoubtCause.LostGrant, _view.Position);
+                instance.SetDoubt(lost with { Terms = lost.Terms.Union(terms) });
+            }
         }
     }
 

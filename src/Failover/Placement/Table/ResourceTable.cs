@@ -270,6 +270,9 @@ internal sealed class ResourceTable(TableState state, Dictionary<ulong, IReadOnl
     /// <summary>Returns the value of <see cref="MemberReport.Memory"/>.</summary>
     public TableMemory GetMemory() => TableMemories.Collect(Activity);
 
+    /// <summary>Returns the value of <see cref="MemberReport.Extensions"/> for a node.</summary>
+    public LeaseExtensions GetLeaseExtensions(NodeId node) => LeaseExtensions.Collect(Activity, node);
+
     /// <summary>Returns the value of <see cref="MemberReport.Records"/> for a node.</summary>
     public IReadOnlyList<RememberedRecord> RememberRecords(NodeId node) => Catalog.CopyTable.Remember(node);
 
