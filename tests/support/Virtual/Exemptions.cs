@@ -17,7 +17,7 @@ public enum Exemption
     /// <summary>Under a protocol version before 7, a quorum may have missed commands: I43.</summary>
     EarlierProtocol,
 
-    /// <summary>A node or the witness has lost its state directory: I43, I45 and I88, and I31 if the votes have changed.</summary>
+    /// <summary>A node or the witness has lost its state directory: I43, I45 and I88, and leases if the votes have changed.</summary>
     StateLost,
 
     /// <summary>An operator has forced a quorum, or the only record of the voters is lost: all that rests on quorum.</summary>
@@ -32,6 +32,9 @@ public sealed class Exemptions(SimulatedCluster world)
     private bool _watchesQuorum;
 
     internal bool VoidsCommandDurability => Has(Exemption.EarlierProtocol) || Has(Exemption.StateLost) || Has(Exemption.QuorumForced);
+
+    /// <summary>Two partitions may hold leases at once, so nothing that rests on a lease is exclusive.</summary>
+    internal bool VoidsLeases => Has(Exemption.QuorumForced) || (Has(Exemption.StateLost) && Has(Exemption.VotesChanged));
 
     internal bool VoidsTokenOrder => Has(Exemption.TwoNodePartition) || Has(Exemption.StateLost) || Has(Exemption.QuorumForced);
 
@@ -51,8 +54,7 @@ public sealed class Exemptions(SimulatedCluster world)
         if (exemption is Exemption.TwoNodePartition or Exemption.VotesChanged or Exemption.QuorumForced)
             world.History.RequiresSingleQuoratePartition = world.ChecksStartsBeforeFencing = false;
         if (exemption == Exemption.WitnessDecided) world.History.RequiresSingleQuoratePartition = false;
-        if (Has(Exemption.QuorumForced) || (Has(Exemption.StateLost) && Has(Exemption.VotesChanged)))
-            world.History.ChecksExclusiveIntervals = false;
+        if (VoidsLeases) world.History.ChecksExclusiveIntervals = false;
     }
 
     internal void OnStateLost()

@@ -44,7 +44,7 @@ public sealed partial class SimulatedCluster
     /// </summary>
     internal void CheckLockExclusion(SimulatedHost host, ISimulatedLockClient client, string name, LockMode mode, ulong token)
     {
-        if (Exemptions.Has(Exemption.QuorumForced)) return;
+        if (Exemptions.VoidsLeases) return;
         if (RandomLockClient.IsSemaphore(name))
         {
             var holders = Hosts

@@ -27,7 +27,7 @@ public sealed partial class SimulatedCluster
     internal void CheckResourceStart(SimulatedHost host, ResourceSpec spec, ulong startNumber)
     {
         _lastStarters[spec.Name] = host;
-        if (Exemptions.Has(Exemption.QuorumForced)) return;
+        if (Exemptions.VoidsLeases) return;
         if (ChecksStartsBeforeFencing && Hosts.FirstOrDefault(other => other.Keeper.IsFencingHost(host)) is { } fencer)
             throw new InvariantViolationException(
                 "I57", $"node {host.Id} starts {spec.Name} ({startNumber:x}) while node {fencer.Id} is about to fence it");
@@ -59,7 +59,7 @@ public sealed partial class SimulatedCluster
     /// </summary>
     internal void CheckResourceResumes(SimulatedHost host, ResourceSpec spec, LeaseExpiryAction action)
     {
-        if (Exemptions.Has(Exemption.QuorumForced) || spec.ServesBothPartitions) return;
+        if (Exemptions.VoidsLeases || spec.ServesBothPartitions) return;
         if (Hosts.FirstOrDefault(other => other != host && other.HoldsResource(spec.Name)) is { } holder)
             throw new InvariantViolationException("I80", $"node {host.Id} resumes {spec.Name} while node {holder.Id} holds it");
         if (action != LeaseExpiryAction.Silence && _lastStarters[spec.Name] is var starter && starter != host)

@@ -132,7 +132,10 @@ internal sealed class ObservedHosts(SimulationRun run, ReplicatedDatabase? datab
         {
             var history = this[host];
             var isLeftOut = host != primary && (!members.Contains(host) || history.IsStandby);
-            if (isLeftOut || (host != primary && (isNew || !open.WaitsFor(host.Id)))) history.UnawaitedAt = Now;
+
+            // A primary that is being stopped adds no copy to its record.
+            if (isLeftOut || (host != primary && (isNew || primary.IsStoppingForGood || !open.WaitsFor(host.Id))))
+                history.UnawaitedAt = Now;
             history.HasBeenSolePrimary = host == primary && members.Count == 1
                 && (history.HasBeenSolePrimary || (Now - _noSolePrimaryAt >= RecordTime && !history.WitnessHasRestarted));
             history.OutOfStep = isLeftOut ? Verdict.MayLackWrites
