@@ -82,10 +82,10 @@ public static class Scenarios
             Kind = NonExclusive,
             Prefix = "n1 Grant a; n1 Start a; n1 Hold; n1 AnnounceRestart indefinitely; n1 Depart unprobed; n1 Exit",
         },
-        new("restarted-apart", TwoNode, Budget.Of(2, keeperFaults: 1))
+        new("restarted-apart", TwoNode, Budget.Of(2))
         {
             Kind = NonExclusive,
-            Prefix = "n1 Grant a; n1 Start a; n2 FormView n2; n1 FormView n1; n2 Crash; n1 AnnounceRestart; n1 Exit",
+            Prefix = "n1 Grant a; n1 Start a; n1 FormView n1; n2 Crash; n2 FormView n2; n1 AnnounceRestart; n1 Exit; n1 Freeze; n1 Crash",
         },
         new("last-man", LastManStanding, Budget.Of(2, crashes: 1)) { Prefix = "n3 Grant a; n3 Start a; n2 FormView n2+n3" },
     ];
