@@ -3,7 +3,7 @@ using Membership.Quorum;
 
 namespace Membership.Failover.Activity;
 
-/// <summary>What may keep running on a member for a limited time after its ordinary lease, according to its own table.</summary>
+/// <summary>The restart lease and the resource graces that keep a member's instances running after its ordinary lease expires.</summary>
 /// <remarks>The last node of a pair extends its leases without its peer, so the table that their merge adopts may not know of it.</remarks>
 /// <param name="Restart">The member's restart lease, if it has one.</param>
 /// <param name="Grants">The instances that this lease or their own grace extends, with the terms of their grants.</param>
