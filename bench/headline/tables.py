@@ -56,7 +56,7 @@ def format_markdown(table: Table) -> str:
     lines = []
     for row in table.rows:
         ours, theirs = row.find_best(table.ours), row.find_best(table.peers)
-        ratio = format_number(ours / theirs) if ours is not None and theirs else ""
+        ratio = _format_ratio(ours / theirs) if ours is not None and theirs else ""
         best = row.find_best(columns) if theirs is not None else None
         lines.append([row.title, *(_format_cell(row, column, best) for column in columns), ratio])
     return format_cells(["", *columns, "Ratio"], lines)
@@ -64,6 +64,10 @@ def format_markdown(table: Table) -> str:
 
 def format_cells(headings: list[str], rows: list[list[str]]) -> str:
     return "\n".join(f"| {' | '.join(cells)} |" for cells in [headings, ["---"] * len(headings), *rows])
+
+
+def _format_ratio(ratio: float) -> str:
+    return f"{ratio:.1g}" if ratio < 0.01 else format_number(ratio)
 
 
 def _format_cell(row: Row, column: str, best: float | None) -> str:
