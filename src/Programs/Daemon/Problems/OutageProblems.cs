@@ -1,5 +1,6 @@
 using Membership.Daemon.Resources;
 using Membership.Failover;
+using Membership.KeeperContract;
 using Membership.Quorum;
 using Membership.Requests;
 using ProblemLevel = Membership.V1.ProblemLevel;
@@ -86,6 +87,10 @@ internal static class OutageProblems
             { LacksServers: true } => Create(ProblemKind.BalancerEmpty, BalancerProblems.DescribeLackOfServers(resource)),
             { State: ResourceState.Running } =>
                 Create(ProblemKind.ResourceDown, $"{name} is unreachable: its network interface on {owner} has no carrier"),
+            { State: ResourceState.Failed } when MayBeServedByPeer(facts, resource) => Create(
+                ProblemKind.ResourceDown,
+                $"{name} does not start here, because another host answers for its address. That is probably the other node, which "
+                + "keeps serving while the cluster's link is down. Repair that link, and leave the address where it is"),
             { State: ResourceState.Failed } => Create(
                 ProblemKind.ResourceDown, $"{name} is not running on any node. It {FailureProblems.DescribeFailures(facts, resource)}"),
             { State: ResourceState.Blocked } => Escalate(Create(ProblemKind.ResourceDown, $"{name} is blocked: {reason}"), isRoutine),
@@ -104,6 +109,10 @@ internal static class OutageProblems
 
         Problem Create(ProblemKind kind, string text) => new(kind, name, $"{text}.", "");
     }
+
+    private static bool MayBeServedByPeer(ProblemFacts facts, ResourceStatus resource) =>
+        resource is { Spec.ServesBothPartitions: true, Failures: [{ Value.Kind: RunFailureKind.AddressInUse }] }
+        && facts.Resources!.State.Members.Count == 1;
 
     /// <summary>A step that every move and restart has is a warning at first.</summary>
     private static Problem Escalate(Problem problem, bool isRoutine = true) =>

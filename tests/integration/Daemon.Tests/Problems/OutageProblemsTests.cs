@@ -130,6 +130,24 @@ public sealed class OutageProblemsTests
         Assert.Equal(("resource-moving:db", command), (shown.Id, shown.Command));
     }
 
+    [Theory]
+    [InlineData(true, "That is probably the other node")]
+    [InlineData(false, "ip is not running on any node")]
+    public void Address_conflict_in_a_pair_points_to_the_peer_only_during_a_partition(bool isPartitioned, string expected)
+    {
+        var lab = new FailoverTestCluster(2, "ip type=ip prefer=1 both", quorateAloneCount: 2);
+        lab.FormViews([1, 2]);
+        lab.RunForSeconds(2);
+
+        lab.DuplicateAddresses.Add("ip");
+        if (isPartitioned) lab.FormViews([1], [2]);
+        else lab[1].CrashOnce("ip");
+        lab.RunForSeconds(10);
+
+        var outage = Assert.Single(List(lab), static problem => problem.Id == "resource-down:ip");
+        Assert.Contains(expected, outage.Text, StringComparison.Ordinal);
+    }
+
     private static IReadOnlyList<V1.Problem> List(FailoverTestCluster lab) => CreateRegistry(lab).ListMerged();
 
     private static ProblemRegistry CreateRegistry(FailoverTestCluster lab)
