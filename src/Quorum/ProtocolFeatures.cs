@@ -157,4 +157,7 @@ public static class ProtocolFeatures
 
     /// <summary>A merge keeps the restart lease and the timed grants that a member took while it was separated.</summary>
     public const uint MergedLeases = ProtocolVersions.V7;
+
+    /// <summary>A virtual IP with the default <c>restarts</c> moves at the first failure of its health check.</summary>
+    public const uint CheckedAddresses = ProtocolVersions.V7;
 }

@@ -214,7 +214,7 @@ system_patch-day-12() { MEMBERSHIP_LAB_DEBIAN=12 system_patch-day; }
 # The part generative on Debian 12.
 system_generative-12() { MEMBERSHIP_LAB_DEBIAN=12 system_generative; }
 
-# A systemd that hangs on a frozen unit, and OpenSSL's FIPS mode.
+# A systemd that hangs on a frozen unit, OpenSSL's FIPS mode, and a virtual IP in front of a dead nginx.
 system_hosts() { run_lab_part hosts; }
 
 # The manual's procedures for an unmanaged cluster, with a check for split brain after each command.

@@ -21,4 +21,7 @@ public enum RunFailureKind : byte
 
     /// <summary>Another host on the network has the address.</summary>
     AddressInUse = 12,
+
+    /// <summary>The service behind a virtual IP fails its check. No keeper reports this kind; the resource table derives it.</summary>
+    ServiceDown = 13,
 }

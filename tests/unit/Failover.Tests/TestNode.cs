@@ -241,8 +241,8 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects, IKeeperL
     }
 
     /// <summary>Ends a running resource with a failure. Its next start succeeds.</summary>
-    public void CrashOnce(string name) =>
-        ReportEnded(name, _heldResources[name].StartNumber, hasFailed: true, leaseEnded: false, "exit status 1");
+    public void CrashOnce(string name, RunFailureKind? kind = null) =>
+        ReportEnded(name, _heldResources[name].StartNumber, hasFailed: true, leaseEnded: false, "exit status 1", kind);
 
     /// <summary>Makes the keeper report that a resource is running normally again.</summary>
     public void ReportResourceRecovered(string name) => ReportStarted(name, _heldResources[name].StartNumber);

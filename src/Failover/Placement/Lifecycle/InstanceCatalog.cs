@@ -59,7 +59,7 @@ internal sealed class InstanceEntry(Instance instance, InstanceActivity activity
     public bool IsCurrentHolder(NodeId node, ulong number) =>
         activity.ActiveGrant is { } grant && (grant.Node, grant.Number) == (node, number) && !activity.IsOutdated(grant);
 
-    public bool HasFailedOn(NodeId node) => record.Failures.TryGetValue(node, out var failure) && failure.Count > Spec.Restarts;
+    public bool HasFailedOn(NodeId node) => record.Failures.TryGetValue(node, out var failure) && failure.IsFinalFor(Spec);
 }
 
 /// <summary>The instances of the active configuration, followed by the removed ones that may still be running.</summary>

@@ -1,5 +1,6 @@
 using Membership.Failover.Activity;
 using Membership.Links;
+using Membership.Quorum;
 
 namespace Membership.Failover.Lifecycle;
 
@@ -76,7 +77,7 @@ internal static class InstanceEvents
         if (!ended.HasFailed || ended.LeaseEnded || wasSuperseded || wasStoppedByHand) return;
         var count = record.Failures.TryGetValue(node, out var before) ? before.Count : 0;
         record.Failures[node] =
-            new ResourceFailure(catalog.Activity.Nodes.Keepers[node].Incarnation, count + 1, ended.Reason, ended.Failure);
+            new ResourceFailure(catalog.Activity.Nodes.Keepers[node].Incarnation, count + 1, ended.Reason, Classify(catalog, entry, ended));
         record.Restart = entry.HasFailedOn(node) || record.IsStopped ? null : (node, ended.StartNumber);
 
         // An earlier move does not ask for the promotion of a copy that has failed since.
@@ -88,6 +89,14 @@ internal static class InstanceEvents
         ForgetMove(entry, node);
         if (!record.IsUnproven && !entry.Instance.FailsAlone) ForgetMove(catalog[entry.Instance.FindHead()], node);
     }
+
+    /// <summary>Restarting an address cannot repair the service that it checks, and each attempt takes a whole start timeout.</summary>
+    private static RunFailureKind? Classify(InstanceCatalog catalog, InstanceEntry entry, Operation.Ended ended) =>
+        ended.Failure is RunFailureKind.CheckFailed or RunFailureKind.StartTimedOut
+        && entry.Spec is { Capabilities.IsAddress: true, Restarts: ResourceSpec.RestartsDefault }
+        && catalog.Activity.ProtocolVersion >= ProtocolFeatures.CheckedAddresses
+            ? RunFailureKind.ServiceDown
+            : ended.Failure;
 
     /// <summary>Forgets old failures. A waiting follower is tried again beside its group, and does not take the group elsewhere.</summary>
     public static void OnResetFailures(InstanceCatalog catalog, InstanceEntry entry)

@@ -181,7 +181,7 @@ internal sealed class NodeFilter(
 
     /// <summary>Returns the instance's failure record on a node if it has used up its restarts there, or null.</summary>
     public ResourceFailure? FindFinalFailure(Instance instance, NodeId node) =>
-        facts[instance.Index].Failures?.GetValueOrDefault(node) is { } failure && failure.Count > instance.Spec.Restarts ? failure : null;
+        facts[instance.Index].Failures?.GetValueOrDefault(node) is { } failure && failure.IsFinalFor(instance.Spec) ? failure : null;
 
     /// <summary>Returns the nodes taken by instances that this one must be apart from, with the first on each; null if none.</summary>
     private Dictionary<NodeId, string>? FindTakenNodes(Instance instance)

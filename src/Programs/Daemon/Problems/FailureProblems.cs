@@ -36,7 +36,7 @@ internal static class FailureProblems
     /// <summary>One failed health check is enough: a service that hangs leaves no other trace that monitoring could see.</summary>
     private static bool HasSeriousFailures(ResourceStatus resource) =>
         CountFailures(resource) >= RepeatedFailuresMin
-        || resource.Failures.Any(failure => failure.Value.Count > resource.Spec.Restarts || failure.Value.Kind
+        || resource.Failures.Any(failure => failure.Value.IsFinalFor(resource.Spec) || failure.Value.Kind
             is RunFailureKind.CheckFailed or RunFailureKind.CheckUnanswered or RunFailureKind.CannotCheck or RunFailureKind.StartTimedOut);
 
     private static int CountFailures(ResourceStatus resource) => resource.Failures.Sum(static failure => failure.Value.Count);
@@ -46,7 +46,7 @@ internal static class FailureProblems
         CountFailures(resource) is >= RepeatedFailuresMin and var count ? $" It has failed at least {count} times." : "";
 
     private static string DescribeRestartLimit(ProblemFacts facts, ResourceStatus resource) =>
-        resource.Failures.Where(failure => failure.Value.Count > resource.Spec.Restarts).Select(failure => facts.NameOf(failure.Key))
+        resource.Failures.Where(failure => failure.Value.IsFinalFor(resource.Spec)).Select(failure => facts.NameOf(failure.Key))
             .ToList() is [_, ..] nodes
             ? $" It has exceeded its restart limit on {NameListFormatter.Join(nodes)}, so other nodes are tried first."
             : "";

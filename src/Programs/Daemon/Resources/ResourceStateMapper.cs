@@ -281,7 +281,7 @@ internal sealed class ResourceStateMapper(CurrentConfiguration configuration, Qu
         {
             remedies.AddRange(
                 from failure in resource.Failures
-                where failure.Value.Count > resource.Spec.Restarts
+                where failure.Value.IsFinalFor(resource.Spec)
                 select new Remedy(RemedyKind.RepairResource, failure.Key, name));
             remedies.AddRange(resource.AwaitedProbes.Select(node => new Remedy(RemedyKind.SkipProbe, node, name)));
             remedies.AddRange(
