@@ -46,7 +46,7 @@ internal sealed class PowerRestoreCheck(SimulationRun run)
             foreach (var host in _world.Hosts.Where(static host => host.IsPoweredOffByFencing))
             {
                 // The cluster cannot know of a command that a device executes long after its timeout.
-                if (timeWithoutActor >= ViewTimeout || host.Outlets is { HasSwitchedLate: true }
+                if (timeWithoutActor >= ViewTimeout || host.Outlets is { HasSwitchedLate: true } || HasMissedFencing(actor, host)
                     || actor?.Node is { } node && node.Resources.PermanentlyDown.Contains(host.Id))
                     host.PowerOnManually();
                 else if (timeWithActor >= PowerOnTimeout)
@@ -66,6 +66,11 @@ internal sealed class PowerRestoreCheck(SimulationRun run)
         foreach (var host in _world.Hosts.Where(host => _world.WasFencingRequested(host.Id) || (staysOff && host.IsPoweredOffByFencing)))
             actor.SubmitOperatorCommand(new Operation.PowerCommand(host.Id, true));
     }
+
+    /// <summary>The witness can vote for nodes that took no part in a fencing. Their table then prevails, without a record of it.</summary>
+    private bool HasMissedFencing(SimulatedHost? actor, SimulatedHost fenced) =>
+        _world.Exemptions.Has(Exemption.WitnessDecided) && actor?.Node is { } node
+        && !node.Resources.Fencing.Any(record => record.Node == fenced.Id && (record.IsPowerOnPending || record.RecentAttempts.Count > 0));
 
     private static bool CanPowerOnHosts(SimulatedHost host) => host.Node is { Quorum.IsQuorate: true, Resources.IsPrimary: true };
 }

@@ -120,8 +120,8 @@ internal sealed class AvailabilityCheck(SimulationRun run, HashSet<string> names
                 + (long)((4 * power.PowerOffTimeout) + (3 * power.TwoNodeFencingDelay)).TotalNanoseconds;
         var mayActAlone = survivor.Quorum.NodesQuorateAlone.Contains(lost.Id)
             || survivor.Quorum.PossiblyActiveAbsentNodes.Contains(lost.Id);
-        return lost.HasWatchdog && !mayActAlone
-            ? (long)(power.WatchdogTimeouts[lost.NodeIndex] * 2.4 * 1.2) + LeaseExpiryDuration + ExtraTimeAllowance
+        return lost.Watchdog is { } watchdog && !mayActAlone
+            ? (long)(watchdog.Timeout.TotalNanoseconds * 2.4 * 1.2) + LeaseExpiryDuration + ExtraTimeAllowance
             : null;
     }
 
