@@ -83,7 +83,7 @@ build_generation() {
     next=$build/gen-$((${number:-0} + 1))
     mkdir -p "$next"
     mv "$build/stamp.new" "$next/stamp"
-    say "building (once, about two minutes; log: ${build#"$PWD"/}/build.log) ..."
+    say "building (once, about four minutes; log: ${build#"$PWD"/}/build.log) ..."
     if ! publish "$next" >"$build/build.log" 2>&1 9>&-; then
         rm -rf "$next"
         cat "$build/build.log" >&2
