@@ -81,7 +81,7 @@ internal sealed partial class VirtualKeeper
         {
             var run = _generation;
             if (generation != _watchdogLoopGeneration) return;
-            if (!IsUnavailable) Feed();
+            if (!IsUnavailable) FeedWatchdog(watchdog, generation);
             else world.ScheduleAt(_unavailableUntil, Wake);
 
             void Wake()
@@ -94,14 +94,14 @@ internal sealed partial class VirtualKeeper
                 }
 
                 if (isAllowed && run == _generation) watchdog.Feed();
-                Feed();
-            }
-
-            void Feed()
-            {
-                var mayFeed = Core.MayFeedWatchdog(Now);
-                if (mayFeed) watchdog.Feed();
-                ScheduleWatchdogFeed(watchdog, generation, mayFeed);
+                FeedWatchdog(watchdog, generation);
             }
         });
+
+    private void FeedWatchdog(SimulatedWatchdog watchdog, int generation)
+    {
+        var mayFeed = Core.MayFeedWatchdog(Now);
+        if (mayFeed) watchdog.Feed();
+        ScheduleWatchdogFeed(watchdog, generation, mayFeed);
+    }
 }

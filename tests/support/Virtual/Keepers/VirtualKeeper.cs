@@ -163,6 +163,7 @@ internal sealed partial class VirtualKeeper(SimulatedCluster world, SimulatedHos
         if (!IsUnavailable) return;
         _unavailableUntil = world.Now;
         Tick();
+        if (host.Watchdog is { IsArmed: true } watchdog) FeedWatchdog(watchdog, ++_watchdogLoopGeneration);
     }
 
     /// <summary>Schedules an action for when the keeper is awake. The action is dropped if the keeper has been restarted by then.</summary>
