@@ -137,6 +137,27 @@ public class AddressConflictTests
         await Eventually.HoldsAsync("five more announcements", WaitTimeout, () => network.GetAnnouncementCount() >= before + 5);
     }
 
+    [NetworkTheory]
+    [InlineData(TwoHostNetwork.VirtualIPv4)]
+    [InlineData(TwoHostNetwork.VirtualIPv6)]
+    public async Task Virtual_ip_is_announced_repeatedly_if_the_conflicting_host_answers_no_probe(string address)
+    {
+        using var network = new TwoHostNetwork();
+        network.StartCountingAnnouncements(address);
+        await using var keeper = await KeeperHarness.StartAsync(network.KeeperNamespace);
+        await using var daemon = await keeper.ConnectDaemonAsync();
+        await daemon.StartVirtualIpAsync(1, address);
+        await network.WaitForInitialAnnouncementsAsync();
+        var before = network.GetAnnouncementCount();
+
+        // To the keeper, this looks like a host that has released the address before the first probe.
+        network.AddAddressToNeighbour(address);
+        network.IgnoreProbesOnNeighbour();
+        network.AnnounceFromNeighbour(address);
+
+        await Eventually.HoldsAsync("five more announcements", WaitTimeout, () => network.GetAnnouncementCount() >= before + 5);
+    }
+
     [NetworkFact]
     public async Task Arp_request_from_another_local_interface_is_not_an_address_conflict()
     {

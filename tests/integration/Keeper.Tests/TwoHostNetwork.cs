@@ -114,6 +114,13 @@ internal sealed partial class TwoHostNetwork : IDisposable
         neighbours.AnnounceAddress();
     });
 
+    /// <summary>Makes the neighbour drop ARP requests and neighbour solicitations, after they have been counted.</summary>
+    public void IgnoreProbesOnNeighbour() => ExternalCommand.Run(
+        "ip", "netns", "exec", _network.GetNamespaceName(2), "nft",
+        "add table arp deaf; add chain arp deaf in { type filter hook input priority 10; policy drop; }; "
+        + "add table ip6 deaf; add chain ip6 deaf in { type filter hook input priority 10; }; "
+        + "add rule ip6 deaf in icmpv6 type nd-neighbor-solicit drop");
+
     /// <summary>Makes the neighbour reply late to probes for an IPv4 address, until the result is disposed.</summary>
     public SlowArpHost StartSlowNeighbour(string address, TimeSpan delay)
     {

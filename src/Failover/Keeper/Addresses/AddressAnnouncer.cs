@@ -65,7 +65,7 @@ internal sealed class AddressAnnouncer(
     private readonly AsyncSignal _mustAnnounce = new(time);
     private NeighbourChannel? _neighbours;   // Null if the interface has no MAC address.
     private volatile ConflictClaim? _latestConflictClaim;    // The latest claim by another host.
-    private volatile ConflictClaim? _doubtedClaim;   // The latest claim just after the start.
+    private volatile ConflictClaim? _doubtedClaim;   // The latest claim just after the start, or of a host that answers no probe.
     private volatile bool _isVerifyingClaim;
     private volatile bool _hasLostConflict;
     private Task? _lateReplyWait;
@@ -230,9 +230,9 @@ internal sealed class AddressAnnouncer(
             }
 
             AnnounceIfLeased();
+            var isNewConflict = AddressConflict is null;
             if (await DefendAddressAsync(neighbours, claimant, stopping)) RequestAnnouncement();
-            // The host claims the address but ignores probes, and may keep doing so.
-            else await Task.Delay(ConflictAnnounceInterval, time, stopping);
+            else await HandleSilentClaimAsync(claimant, isNewConflict, stopping);
         }
     }
 
@@ -274,6 +274,21 @@ internal sealed class AddressAnnouncer(
             AnnounceIfLeased();
             announcedAt = time.GetTimestamp();
         }
+    }
+
+    /// <summary>
+    /// The host may have diverted clients and released the address before the first probe, so the announcements are repeated. It may also
+    /// ignore probes and keep claiming the address, so they are repeated only once in a conflict.
+    /// </summary>
+    private Task HandleSilentClaimAsync(string claimant, bool isNewConflict, CancellationToken stopping)
+    {
+        if (isNewConflict)
+        {
+            _doubtedClaim = new ConflictClaim(claimant, time.GetTimestamp());
+            RequestAnnouncement();
+        }
+
+        return Task.Delay(ConflictAnnounceInterval, time, stopping);
     }
 
     private void RecordConflict(string claimant)
