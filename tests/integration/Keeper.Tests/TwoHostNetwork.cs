@@ -92,7 +92,7 @@ internal sealed partial class TwoHostNetwork : IDisposable
     public Func<int> StartCountingArpRequests(string address)
     {
         var bareAddress = address.Split('/')[0];
-        ExternalCommand.Run("ip", "netns", "exec", _network.GetNamespaceName(2), "nft",
+        RunNftOnNeighbour(
             $"add table arp test; add chain arp test in {{ type filter hook input priority 0; }}; "
             + $"add rule arp test in arp saddr ip {bareAddress} arp daddr ip != {bareAddress} counter");
         RunIpCommand(1, "neighbour", "flush", "all");
@@ -115,8 +115,7 @@ internal sealed partial class TwoHostNetwork : IDisposable
     });
 
     /// <summary>Makes the neighbour drop ARP requests and neighbour solicitations, after they have been counted.</summary>
-    public void IgnoreProbesOnNeighbour() => ExternalCommand.Run(
-        "ip", "netns", "exec", _network.GetNamespaceName(2), "nft",
+    public void IgnoreProbesOnNeighbour() => RunNftOnNeighbour(
         "add table arp deaf; add chain arp deaf in { type filter hook input priority 10; policy drop; }; "
         + "add table ip6 deaf; add chain ip6 deaf in { type filter hook input priority 10; }; "
         + "add rule ip6 deaf in icmpv6 type nd-neighbor-solicit drop");
@@ -155,7 +154,7 @@ internal sealed partial class TwoHostNetwork : IDisposable
     public void StartCountingAnnouncements(string address)
     {
         var bareAddress = address.Split('/')[0];
-        ExternalCommand.Run("ip", "netns", "exec", _network.GetNamespaceName(2), "nft", address.Contains(':')
+        RunNftOnNeighbour(address.Contains(':')
             // Filters by MAC address, because a sender also receives its own advertisements.
             ? $"add table ip6 test; add chain ip6 test in {{ type filter hook prerouting priority -300; }}; "
               + $"add rule ip6 test in ip6 saddr {bareAddress} icmpv6 type nd-neighbor-advert @th,208,48 "
@@ -167,7 +166,7 @@ internal sealed partial class TwoHostNetwork : IDisposable
     /// <summary>Returns how many announcements of the address the neighbour has received from the keeper's host.</summary>
     public int GetAnnouncementCount()
     {
-        var rules = ExternalCommand.Run("ip", "netns", "exec", _network.GetNamespaceName(2), "nft", "list", "ruleset");
+        var rules = RunNftOnNeighbour("list", "ruleset");
         return int.Parse(PacketCounterRegex().Match(rules).Groups[1].Value, CultureInfo.InvariantCulture);
     }
 
@@ -236,4 +235,7 @@ internal sealed partial class TwoHostNetwork : IDisposable
 
     [GeneratedRegex(@"counter packets (\d+)")]
     private static partial Regex PacketCounterRegex();
+
+    private string RunNftOnNeighbour(params string[] arguments) =>
+        ExternalCommand.Run("ip", ["netns", "exec", _network.GetNamespaceName(2), "nft", .. arguments]);
 }
