@@ -13,7 +13,7 @@ export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 
 fail() { echo "release.sh: $2" >&2; exit "$1"; }
 
-previous_release=2027-01-04T12:17:43Z    # when 0.2.0 was committed
+previous_release=2027-01-09T10:49:23Z    # when 0.3.0 was committed
 
 list_stale_tests() (
     cd "$root"
