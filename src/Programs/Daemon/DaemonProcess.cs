@@ -351,10 +351,6 @@ internal sealed class DaemonProcess
             FaultSeed = seed,
             LinkRates = _startupConfiguration.LinkRates,
             Dscp = _startupConfiguration.Dscp,
-            // The keeper session lifts the limit. It keeps the way back open, which a file for a newer version has closed anyway.
-            ProtocolUpgradeLimit = _startupConfiguration.NeedsKeeper && !ProtocolVersionCheck.NeedsNewerVersion(_startupConfiguration)
-                ? ProtocolVersions.Oldest
-                : null,
         };
         var start = new NodeStartOptions(
             _currentConfiguration.Value.CreateLinkOptions(_self.Id, keys), _currentConfiguration.Value.CreateTotemOptions(_self.Id),

@@ -43,7 +43,6 @@ internal sealed class KeeperSession(
     /// <summary>The longest time that this node waits for the keeper's first scan for unmanaged resources.</summary>
     private static readonly TimeSpan FirstScanTimeout = TimeSpan.FromSeconds(1);
 
-    private readonly KeeperUpgradeLimit _upgradeLimit = new();
     private readonly TaskCompletionSource _firstReport = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private bool _isUnresponsive;   // initially false, because the node expects a keeper from startup
 
@@ -102,12 +101,7 @@ internal sealed class KeeperSession(
         KeeperSessionLog.Unresponsive(logger, node, directory);
         await host.InvokeAsync(loop => loop.Node.OnKeeper(loop.Now, null, loop), cancellationToken);
         _firstReport.TrySetResult();
-        _upgradeLimit.OnUnresponsive();
-        await ApplyUpgradeLimitAsync(cancellationToken);
     }
-
-    private Task ApplyUpgradeLimitAsync(CancellationToken cancellationToken) =>
-        host.InvokeAsync(loop => loop.Node.LimitProtocolUpgrade(loop.Now, _upgradeLimit.Highest, loop), cancellationToken);
 
     /// <summary>Handles one connection from the handshake until it is lost. Returns false if no keeper completed the handshake.</summary>
     private async Task<bool> RunConnectionAsync(KeeperGracePeriod grace, CancellationToken cancellationToken)
@@ -136,8 +130,6 @@ internal sealed class KeeperSession(
                 return false;
             }
 
-            _upgradeLimit.OnConnected(inventory);
-            await ApplyUpgradeLimitAsync(cancellationToken);
             if (inventory.IsSupported) await ServeAsync(link, inventory, events, commands, cancellationToken);
             else await RefuseAsync(events, grace, cancellationToken);
             return inventory.IsSupported;

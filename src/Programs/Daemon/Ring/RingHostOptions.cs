@@ -50,9 +50,6 @@ internal sealed record RingHostOptions
     /// <inheritdoc cref="ClusterConfiguration.Dscp"/>
     public int Dscp { get; init; } = ClusterConfiguration.DscpDefault;
 
-    /// <summary>The highest protocol version that the node offers for an upgrade at its start, or null if there is no limit.</summary>
-    public uint? ProtocolUpgradeLimit { get; init; }
-
     /// <summary>Called on the ring thread when a peer has authenticated itself at a new address. Must not block or throw.</summary>
     public Action? RouteChanged { get; init; }
 

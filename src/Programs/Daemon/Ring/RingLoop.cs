@@ -158,7 +158,6 @@ internal sealed partial class RingLoop : IDatagramHandler, IDisposable
             Libc.UseExactTimers();
             _now = _clock.Now;
             RaisePriority();
-            _node.LimitProtocolUpgrade(_now, _options.ProtocolUpgradeLimit, this);
             _node.Start(_now, this);
             EndIteration();   // Publish now: a lone node already has its first view and may not be woken for a long time.
             while (!_hasLeft && !_mailbox.IsStopping) RunIteration();

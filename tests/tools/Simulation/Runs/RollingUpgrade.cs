@@ -19,16 +19,7 @@ internal sealed class RollingUpgrade(SimulationRun run)
     public void ScheduleUpgrades()
     {
         if (run.Hosts.All(IsUpgraded)) return;
-        run.Schedule.Every("upgrade", 3, 20, share: 1, step =>
-        {
-            var host = step.Host();
-            if (!Upgrade(host) || step.Time("keeper-connects-after", 0.1, 10, plain: 0, share: 0.5) is not (> 0 and var delay)) return;
-
-            // A daemon holds back the newest version until its keeper has connected.
-            var generation = host.DaemonGeneration;
-            host.DeliverToNode(generation, node => node.LimitProtocolUpgrade(host.LocalTime, ProtocolVersions.Oldest, host));
-            run.Schedule.After(delay, () => host.DeliverToNode(generation, node => node.LimitProtocolUpgrade(host.LocalTime, null, host)));
-        });
+        run.Schedule.Every("upgrade", 3, 20, share: 1, step => Upgrade(step.Host()));
     }
 
     public void Complete()
@@ -38,14 +29,12 @@ internal sealed class RollingUpgrade(SimulationRun run)
 
     private static bool IsUpgraded(SimulatedHost host) => host.SupportedProtocolVersion == ProtocolVersions.Newest;
 
-    /// <summary>Returns true if the host's daemon has restarted with the new release.</summary>
-    private static bool Upgrade(SimulatedHost host)
+    private static void Upgrade(SimulatedHost host)
     {
-        if (IsUpgraded(host)) return false;
+        if (IsUpgraded(host)) return;
         host.SupportedProtocolVersion = ProtocolVersions.Newest;
-        if (!host.IsRunning) return false;
+        if (!host.IsRunning) return;
         host.Crash();
         host.Start(hasDisk: true);
-        return true;
     }
 }
