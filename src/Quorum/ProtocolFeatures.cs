@@ -10,14 +10,16 @@ public static class ProtocolVersions
 
     public const uint V7 = 7;
 
+    public const uint V8 = 8;
+
     /// <summary>
-    /// The lowest version that this release runs, which is that of release 0.1.0. Saved state of a lower version is converted, and
+    /// The lowest version that this release runs, which is that of release 0.3.0. Saved state of a lower version is converted, and
     /// a daemon that still runs a lower version is refused.
     /// </summary>
-    public const uint Oldest = V5;
+    public const uint Oldest = V7;
 
     /// <summary>The highest version that this release supports.</summary>
-    public const uint Newest = V7;
+    public const uint Newest = V8;
 }
 
 /// <summary>
