@@ -1,7 +1,7 @@
 """Builds the manual: build.py REPOSITORY OUTPUT_FOLDER. scripts/build-site.sh runs this, and describes the output.
 
 Hugo renders the pages with the templates in the folder "hugo". This script gives it the pages and the navigation, then writes the search
-index, checks the links, and copies moved pages to their earlier addresses.
+index and checks the links.
 """
 
 import json
@@ -16,7 +16,6 @@ import keywords
 from html_page import HtmlPage, find_broken_references
 from libraries import InstallError, bundle_libraries
 from manual import PART_INDEXES, Manual, is_image, is_page, part_of
-from moved_pages import copy_moved_pages
 
 
 def main(root: Path, out: Path) -> int:
@@ -35,7 +34,6 @@ def main(root: Path, out: Path) -> int:
 
     sources = {manual.url(path): path for path in manual.files}
     errors += [f"{sources.get(page, page)}: {error}" for page, error in find_broken_references(site, pages)]
-    errors += copy_moved_pages(manual, site)
     if errors:
         print(*errors, "the manual has broken references. Correct them in the pages above.", sep="\n", file=sys.stderr)
         return os.EX_DATAERR

@@ -44,7 +44,7 @@ class Manual:
         """Returns the place of a file or folder in the site."""
         if path in self.folders:
             return self.url(f"{path}/README.md") if f"{path}/README.md" in self.files else f"{path}/index.html"
-        return "index.html" if path == INDEX else file_url(path)
+        return "index.html" if path == INDEX else _file_url(path)
 
     def title(self, path: str) -> str:
         heading = re.search(r"^# (.+)", self._read(path), re.MULTILINE) if is_page(path) else None
@@ -161,7 +161,7 @@ def is_image(path: str) -> bool:
     return path.endswith(_IMAGES)
 
 
-def file_url(path: str) -> str:
+def _file_url(path: str) -> str:
     return path if is_image(path) else f"{path.removesuffix('.md')}.html"
 
 

@@ -68,7 +68,6 @@ class SiteTests(unittest.TestCase):
         for page in ("README.md", "CHANGELOG.md", "SECURITY.md", "CONTRIBUTING.md", "docs/guide.md", "docs/internals/README.md"):
             self.write(page, "# Title\n")
         self.write("docs/README.md", INDEX)
-        self.write("scripts/site/moved-pages.txt", "")
         self.write("scripts/site/keywords.txt", "")
         libraries = REPOSITORY / ".build/site-libraries"  # shared, so that npm runs once
         libraries.mkdir(parents=True, exist_ok=True)
@@ -207,33 +206,6 @@ class SiteTests(unittest.TestCase):
         self.build_guide('| Code | Fix |\n|---|---|\n| <a id="mb1"></a>`MB1` | wait |\n| <a id="mb2"></a>`MB2` | retry |\n')
 
         self.assertEqual(self.search("MB1", "retry"), {"MB1": ["docs/guide.html#mb1"], "retry": ["docs/guide.html#mb2"]})
-
-    def test_moved_page_is_served_at_its_old_address_but_is_not_listed(self) -> None:
-        self.write("scripts/site/moved-pages.txt", "docs/earlier/start.md docs/guide.md\n")
-
-        html = self.build_guide("## Step\n\n[a](../README.md#title) [b](#step) [c](https://example.invalid/)")
-
-        for expected in ('<link rel="canonical" href="../guide.html">', '<h2 id="step">', '"../../README.html#title"', '"#step">b',
-                         '"https://example.invalid/"', '"../../site.css"', '"../../search.html"'):
-            self.assertIn(expected, self.read("html/docs/earlier/start.html"))
-        self.assertNotIn("earlier", html + self.read("html/search-index.js"))
-
-    def test_page_that_was_moved_and_then_removed_leads_to_its_successor(self) -> None:
-        self.write("scripts/site/moved-pages.txt", "docs/first.md docs/second.md\ndocs/second.md docs/guide.md\n")
-
-        self.build_guide("")
-
-        for page in ("first", "second"):
-            self.assertIn('<link rel="canonical" href="guide.html">', self.read(f"html/docs/{page}.html"))
-
-    def test_move_that_cannot_be_served_fails_the_build(self) -> None:
-        self.write("scripts/site/moved-pages.txt", "docs/a.md docs/gone.md\nREADME.md docs/guide.md\n")
-
-        result = run(self.script)
-
-        self.assertEqual(result.returncode, 65)
-        self.assertIn("docs/gone.md is not in the manual", result.stderr)
-        self.assertIn("another page has the address of README.md", result.stderr)
 
     def test_folder_with_other_files_is_refused(self) -> None:
         self.assertEqual(run(self.script, self.root / "docs").returncode, 73)

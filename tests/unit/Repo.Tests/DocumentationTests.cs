@@ -11,7 +11,7 @@ public partial class DocumentationTests
 {
     // These name the pages of earlier releases, or of a test's own manual.
     private static readonly string[] FilesWithOtherPaths =
-        ["tests/integration/Packages.Tests/Data/", "tests/integration/Site/test_site.py", "scripts/site/moved-pages.txt"];
+        ["tests/integration/Packages.Tests/Data/", "tests/integration/Site/test_site.py"];
 
     public static TheoryData<string> Documents => [.. Repository.TextFiles.Where(path => path.EndsWith(".md", StringComparison.Ordinal))];
 
