@@ -5,8 +5,9 @@
 #
 # Layout under .build/ (ignored by git):
 #   current -> gen-N      the newest build; a build never writes into a directory a running program may have open
-#   gen-N/mbr, gen-N/membershipd, gen-N/membership-keeper, gen-N/membership-page, gen-N/stamp    the stamp is as old as the start of its build
-#   launch/               intermediate files, apart from bin/ and obj/ so that `dotnet build` and a launcher never meet
+#   gen-N/mbr, gen-N/membershipd, gen-N/membership-keeper, gen-N/membership-page, gen-N/stamp    no source in the build is newer than the stamp
+#   precompiled/          the ReadyToRun images of the newest build, named after the digest of their assembly
+#   lock                  held by this script and by test.sh while they build, because both use the projects' bin/ and obj/
 set -euo pipefail
 
 root=$(dirname "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")")
@@ -19,16 +20,16 @@ say() { printf '%s\n' "membership: $*" >&2; }
 newer_source() {
     [[ -e $build/current/stamp ]] || { echo "no build yet"; return; }
     find "$root/src" "$root/proto" "$root"/Directory.*.props "$root"/Directory.*.targets "$root/global.json" \
-        "$root/BannedSymbols.Core.txt" "$root/.editorconfig" "$root/scripts/launch.sh" \
+        "$root/BannedSymbols.Core.txt" "$root/.editorconfig" "$root"/scripts/launch.* \
         \( -name bin -o -name obj \) -prune -o \
-        \( -type d -o -name '*.cs' -o -name '*.csproj' -o -name '*.proto' -o -name '*.props' -o -name '*.targets' -o -name '*.json' \
+        \( -type d -o -name '*.cs' -o -name '*proj' -o -name '*.proto' -o -name '*.props' -o -name '*.targets' -o -name '*.json' \
            -o -name '*.html' -o -name '*.css' -o -name '*.js' -o -name '*.svg' -o -name '*.txt' -o -name '*.sh' -o -name .editorconfig \) \
         -newer "$build/current/stamp" -print -quit
 }
 
 # Folders change when bin/ or obj/ appear in them; compare contents, not only times, before calling a build stale.
 source_digest() {
-    (cd "$root" && find src proto Directory.*.props Directory.*.targets global.json BannedSymbols.Core.txt .editorconfig scripts/launch.sh \
+    (cd "$root" && find src proto Directory.*.props Directory.*.targets global.json BannedSymbols.Core.txt .editorconfig scripts/launch.* \
         \( -name bin -o -name obj \) -prune -o -type f ! -name 'packages.lock.json' ! -name '*.tmp' -print0 | LC_ALL=C sort -z | xargs -0 sha256sum | sha256sum | cut -c1-64)
 }
 
@@ -38,36 +39,45 @@ lend_home() {
         export HOME=$build/home DOTNET_CLI_HOME=$build/home NUGET_PACKAGES=${NUGET_PACKAGES:-$build/home/packages}
         mkdir -p "$HOME"
     fi
-    export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1 DOTNET_SKIP_FIRST_TIME_EXPERIENCE=1
 }
 
-runtime_id() {
-    case "$(uname -m)" in
-        x86_64) echo linux-x64 ;;
-        aarch64) echo linux-arm64 ;;
-        *) echo "" ;;
-    esac
-}
-
-# Publishes the programs into the folder $1. Code compiled ahead of time starts three times as fast;
-# where its compiler cannot be restored, the programs are built without it. Analyzers are for those who change the code: the ordinary build runs them.
-publish() {
-    local target=$1 rid ahead=()
-    local common=(-c Release --artifacts-path "$build/launch" -p:LauncherBuild=true -p:RunAnalyzers=false -nodeReuse:false -clp:NoSummary)
-    rid=$(runtime_id)
-    if [[ -n $rid ]]; then
-        ahead=(-r "$rid" --self-contained false -p:PublishReadyToRun=true)
-        local restore=(--artifacts-path "$build/launch" -p:LauncherBuild=true -p:PublishReadyToRun=true -r "$rid" -nodeReuse:false)
-        if ! dotnet restore "$root/src/Programs/Daemon/Membership.Daemon.csproj" "${restore[@]}"; then
-            echo "ahead-of-time compiler not available: building without it"
-            ahead=()
-        fi
+# Builds the programs into the folder $1. Where the ReadyToRun compiler cannot be restored, they are not precompiled.
+publish() (
+    local options=("$root/scripts/launch.proj" -v:minimal)
+    source "$root/scripts/build-settings.sh"
+    if ! run_msbuild "${options[@]}" -t:Restore; then
+        echo "trying again without the ReadyToRun compiler"
+        options+=(-p:Precompile=false -restore)
     fi
-    dotnet publish "$root/src/Programs/Daemon/Membership.Daemon.csproj" "${common[@]}" "${ahead[@]}" -o "$target/membershipd" || return 1
-    dotnet publish "$root/src/Failover/Keeper/Membership.Keeper.csproj" "${common[@]}" "${ahead[@]}" -o "$target/membership-keeper" || return 1
-    dotnet publish "$root/src/Programs/PageServer/Membership.Page.csproj" "${common[@]}" "${ahead[@]}" -o "$target/membership-page" || return 1
-    dotnet publish "$root/src/Programs/Cli/Membership.Cli.csproj" "${common[@]}" "${ahead[@]}" -o "$target/mbr" || return 1
+    run_msbuild "${options[@]}" -t:CollectPrograms -p:Destination="$1" || return 1
+    [[ ! -e $1/precompiler ]] || precompile "$1"
+)
+
+# Replaces each assembly below the folder $1 by its ReadyToRun image, which starts three times as fast. The programs share most
+# assemblies, and most do not change between builds, so an image is compiled only if no assembly with the same digest has one.
+precompile() {
+    local cache=$build/precompiled compiler assembly image frameworks
+    local -A images=() is_used=()
+    compiler=$(<"$1/precompiler") && rm "$1/precompiler"
+    frameworks=(-r "$(framework_folder Microsoft.NETCore.App)/*.dll" -r "$(framework_folder Microsoft.AspNetCore.App)/*.dll")
+    mkdir -p "$cache"
+    while read -r _ assembly; do
+        image=$cache/$({ echo "$compiler" && cat "$assembly"; } | sha256sum | cut -c1-64)
+        if [[ ! -e $image && -z ${is_used[$image]:-} ]]; then
+            (($(jobs -rp | wc -l) < $(nproc))) || wait -n
+            # One thread for each of several assemblies is faster than several threads for one.
+            DOTNET_gcServer=0 "$compiler" "$assembly" -O --parallelism 1 -r "${assembly%/*}/*.dll" "${frameworks[@]}" -o "$image.dll" &&
+                mv "$image.dll" "$image" &
+        fi
+        images[$assembly]=$image is_used[$image]=1
+    done < <(find "$1" -name '*.dll' -printf '%s %p\n' | sort -rn)    # the largest first, so that the processors finish together
+    wait
+    for assembly in "${!images[@]}"; do cp "${images[$assembly]}" "$assembly" || return 1; done
+    for image in "$cache"/*; do [[ -n ${is_used[$image]:-} ]] || rm "$image"; done
 }
+
+# framework_folder NAME: the newest installed version of a shared framework.
+framework_folder() { dotnet --list-runtimes | sed -n "s|^$1 \(10\.[^ ]*\) \[\(.*\)\]$|\2/\1|p" | tail -n 1; }
 
 build_generation() {
     local number next started=$SECONDS digest
@@ -83,7 +93,7 @@ build_generation() {
     next=$build/gen-$((${number:-0} + 1))
     mkdir -p "$next"
     mv "$build/stamp.new" "$next/stamp"
-    say "building (once, about four minutes; log: ${build#"$PWD"/}/build.log) ..."
+    say "building (once, about two minutes; log: ${build#"$PWD"/}/build.log) ..."
     if ! publish "$next" >"$build/build.log" 2>&1 9>&-; then
         rm -rf "$next"
         cat "$build/build.log" >&2
@@ -91,6 +101,8 @@ build_generation() {
         exit 70
     fi
     echo "$digest" >"$next/digest"
+    touch "$build/stamp.new"    # the build itself has changed the folders in which it made bin/ and obj/
+    [[ $(source_digest) != "$digest" ]] || mv "$build/stamp.new" "$next/stamp"
     ln -sfn "$(basename "$next")" "$build/current.new"
     mv -T "$build/current.new" "$build/current"
     say "built in $((SECONDS - started)) s"
