@@ -108,29 +108,33 @@ run_shellcheck() { "$program" --external-sources --source-path=SCRIPTDIR -- "$@"
 
 run_ruff() { "$program" check --quiet --no-cache --config "$settings/ruff.toml" -- "$@"; }
 
-# One file at a time: scripts in different folders may have the same module name.
+# One folder and extension at a time: other files may have the same module name.
 run_mypy() {
-    local file code=0
-    for file; do
-        MYPYPATH=$(dirname "$file") "$program" --config-file "$settings/mypy.ini" --cache-dir "$tools/mypy-cache" "$file" || code=1
+    local file group files code=0
+    local -A groups=()
+    for file; do groups[$(dirname "$file")/${file##*.py}]+=$file$'\n'; done
+    for group in "${groups[@]}"; do
+        mapfile -t files <<<"${group%$'\n'}"
+        MYPYPATH=$(dirname "${files[0]}") "$program" --config-file "$settings/mypy.ini" --cache-dir "$tools/mypy-cache" "${files[@]}" ||
+            code=1
     done
     return "$code"
 }
 
 run_eslint() { "$program" --config "$tools/npm/eslint.config.cjs" --max-warnings 0 -- "$@"; }
 
-# One file at a time, because scripts share one global scope. tsc reads only files with a known extension.
+# Each file counts as a module, because scripts would share one global scope. tsc reads only files with a known extension.
 run_tsc() {
-    local file code=0
+    local file files=()
     for file; do
         if [[ ! $file =~ \.[cm]?js$ ]]; then
-            cp "$file" "$tools/npm/${file##*/}.js"
-            file=$tools/npm/${file##*/}.js
+            cp "$file" "$tools/npm/${file//\//-}.js"
+            file=$tools/npm/${file//\//-}.js
         fi
-        "$program" --allowJs --checkJs --noEmit --strict --skipLibCheck --target es2023 --module nodenext \
-            --typeRoots "$tools/npm/node_modules/@types" --types node "$file" || code=1
+        files+=("$file")
     done
-    return "$code"
+    "$program" --allowJs --checkJs --noEmit --strict --skipLibCheck --target es2023 --module nodenext --moduleDetection force \
+        --typeRoots "$tools/npm/node_modules/@types" --types node "${files[@]}"
 }
 
 install() {
