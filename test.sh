@@ -3,6 +3,7 @@
 set -uo pipefail
 cd "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")" || exit 74
 
+source scripts/build-settings.sh
 source tests/tiers/stages.sh
 source tests/tiers/help.sh
 source tests/tiers/build.sh
@@ -18,7 +19,9 @@ source tests/system/parts.sh
 
 usage() {
     cat <<END
-usage: ./test.sh [STAGE...]                 one build, the linters and the quick tests; needs no root
+usage: ./test.sh                            one build and the quick tests; needs no root
+       ./test.sh all                        also the analyzers, the linters and the searches that CI requires; needs no root
+       ./test.sh STAGE...                   only these stages
        ./test.sh setup [TIER...]            installs the Debian packages that the tiers below need; needs root
        ./test.sh daemons [STAGE...]         real daemons, the keeper and fencing; as root, on an idle machine
        ./test.sh system [next | PART...]    real systems and other products; as root
@@ -30,7 +33,7 @@ usage: ./test.sh [STAGE...]                 one build, the linters and the quick
   --resume             leave out the xunit tests and the mutants that passed in the part's last, failed run
 
 END
-    printf '%s\n' "stages: ${gate_stages[*]} fuzz" "daemons: ${daemons_stages[*]}" "system: ${system_parts[*]}" "deep: ${deep_parts[*]}" |
+    printf '%s\n' "stages: ${gate_stages[*]}" "daemons: ${daemons_stages[*]}" "system: ${system_parts[*]}" "deep: ${deep_parts[*]}" |
         fmt -s -w 132
 }
 
@@ -40,7 +43,12 @@ describe_tier() {
         daemons) describe_parts daemons tests/tiers/daemons.sh "${daemons_stages[@]}" ;;
         system) describe_parts system tests/system/parts.sh "${system_parts[@]}" ;;
         deep) describe_parts deep tests/tiers/deep.sh "${deep_parts[@]}" ;;
-        *) usage && printf '\nThe stages of ./test.sh:\n' && describe_parts gate tests/tiers/gate.sh "${gate_stages[@]}" fuzz ;;
+        *)
+            usage
+            printf '\nThe stages of ./test.sh:\n' && describe_parts gate tests/tiers/gate.sh "${quick_stages[@]}" &&
+                printf '\n./test.sh all adds:\n' && describe_parts gate tests/tiers/gate.sh "${thorough_stages[@]}" &&
+                printf '\nOnly on request:\n' && describe_parts gate tests/tiers/gate.sh fuzz
+            ;;
     esac
 }
 
@@ -56,10 +64,7 @@ check_names() {
 
 [[ " $* " != *' -h '* && " $* " != *' --help '* ]] || { describe_tier "$1"; exit; }
 
-export MEMBERSHIP_NO_WATCHDOG=1 DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1 DOTNET_SKIP_FIRST_TIME_EXPERIENCE=1
-# Most of these processes end before profile-guided optimization pays off. Without it, Coyote takes half as long. A background
-# collector would only compete with the other processes.
-export DOTNET_TieredPGO=0 DOTNET_gcConcurrent=0
+export MEMBERSHIP_NO_WATCHDOG=1
 export PATH=$PATH:$PWD/.build/tools/usr/bin
 if [[ -z ${HOME:-} || ! -w ${HOME:-/nonexistent} ]]; then
     export HOME=$PWD/.build/home
@@ -86,7 +91,7 @@ case ${1:-} in
         run_slow_tier "$tier" "$@"
         ;;
     *)
-        check_names stage "${gate_stages[*]} fuzz" "$@"
+        [[ $* == all ]] || check_names stage "${gate_stages[*]}" "$@"
         run_gate "$@"
         ;;
 esac

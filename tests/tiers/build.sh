@@ -2,9 +2,19 @@
 # shellcheck disable=SC2154  # slow.sh sets "programs"
 # Builds what the tests run, and unpacks their third-party tools into .build. Nothing here changes the system.
 
-build_solution() {
-    dotnet restore Membership.sln --locked-mode -nodeReuse:false -v quiet &&
-        dotnet build Membership.sln -c Release --no-restore -nodeReuse:false -clp:NoSummary -v quiet
+# build_locked ARGUMENT...: restores and builds. The launcher writes to the same folders, and takes the same lock.
+build_locked() {
+    { flock 9 && run_msbuild -restore -v:quiet "$@" 9>&-; } 9>>.build/lock
+}
+
+build_solution() { build_locked Membership.sln; }
+
+# build_projects PROJECT...: builds these projects of the solution and their references, as one graph.
+build_projects() {
+    local list
+    list=$(printf '"%s",' "$@")
+    echo "{ \"solution\": { \"path\": \"../Membership.sln\", \"projects\": [${list%,}] } }" >.build/projects.slnf
+    build_locked .build/projects.slnf
 }
 
 # The tests with real daemons also need the SDK's build for .NET 8, and the precompiled programs behind ./mbr and ./membershipd.

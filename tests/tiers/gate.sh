@@ -1,59 +1,103 @@
 # shellcheck shell=bash
-# "./test.sh": one build, the linters, and every test without a Depth trait. The seeds are fixed.
+# shellcheck disable=SC2034,SC2154  # these variables are shared with test.sh and the other scripts of this folder
+# "./test.sh" and "./test.sh all": one build, and every test without a Depth trait. The seeds are fixed.
 #
 # The stages run side by side and keep all processors busy. No test here may need root, an installed package or a short real timeout.
 
-# shellcheck disable=SC2034  # read by test.sh
-gate_stages=(lint format tests explore mutants scripts)
+quick_stages=(tests traces mutants scripts)
+thorough_stages=(analyzers format lint explore search)
+gate_stages=("${quick_stages[@]}" "${thorough_stages[@]}" fuzz)
+gate_filter='Depth!=daemons&Depth!=system'
 
 run_gate() {
+    local left_out='real leases, the keeper and fencing (./test.sh daemons), real systems (system), searches with fresh seeds (deep)'
     begin_run commit 1
     export DOTNET_TC_CallCountThreshold=0x400    # most code of the tests runs too briefly to be worth optimizing
-    if (($#)); then run_gate_stages "$@"; else run_whole_gate; fi
-    end_run 'left out: real leases, the keeper and fencing (./test.sh daemons), real systems (system), long searches (deep)'
+    case $* in
+        '')
+            run_side_by_side build 'mutants scripts' traces
+            left_out="analyzers, linters and long searches (./test.sh all), $left_out"
+            ;;
+        all) run_side_by_side analyzers 'format lint mutants scripts' 'explore search' ;;    # explore replays the traces too
+        *) run_gate_stages "$@" ;;
+    esac
+    end_run "left out: $left_out"
 }
 
 run_gate_stages() {
     local stage
-    [[ $* =~ ^((lint|format|mutants|scripts)\ ?)+$ ]] || show_stage build uncounted build_solution || return
-    for stage; do show_stage "$stage" "gate_$stage"; done
+    if [[ " $* " == *' analyzers '* ]]; then
+        show_stage analyzers gate_analyzers || return
+    elif [[ ! $* =~ ^((lint|format|mutants|scripts)\ ?)+$ ]]; then
+        show_stage build gate_build || return
+    fi
+    for stage; do [[ $stage == analyzers ]] || show_stage "$stage" "gate_$stage"; done
 }
 
-run_whole_gate() {
-    local stage beside=(format lint mutants scripts)
-    run_in_background "${beside[@]}"
-    if show_stage build uncounted build_solution; then
-        beside+=(explore)
-        run_in_background explore
+# run_side_by_side BUILD_STAGE "STAGE..." "STAGE...": runs the first stages beside the build, and the others beside the tests.
+run_side_by_side() {
+    local stage beside=$2
+    run_in_background "$2"
+    if show_stage "$1" "gate_$1"; then
+        beside+=" $3"
+        run_in_background "$3"
         show_stage tests gate_tests
     fi
     wait
-    for stage in "${beside[@]}"; do collect_stage "$stage"; done
+    for stage in $beside; do collect_stage "$stage"; done
 }
 
+# run_in_background "STAGE..."
 run_in_background() {
     local stage
-    for stage; do run_stage "$stage" "gate_$stage"; done >/dev/null &
+    for stage in $1; do run_stage "$stage" "gate_$stage"; done >/dev/null &
 }
 
-# The unit tests, the simulator's seeds, the Coyote tests, and the integration tests that run in one process.
-gate_tests() {
-    local project projects=() projects_at_once
-    # shellcheck disable=SC2034  # read by run_projects
-    projects_at_once=$(nproc)
-    # The searches take longest, so they start first.
+# Prints the projects that have tests for this tier. The slowest come first.
+list_gate_projects() {
+    local project
     for project in $(list_projects '^tests/(tools|coyote)/') $(list_projects '^tests/(integration|system|unit)/'); do
-        project_contains "$project" 'assembly: AssemblyTrait("Depth"' || projects+=("$project")
+        project_contains "$project" 'assembly: AssemblyTrait("Depth"' || echo "$project"
     done
-    run_projects 'Depth!=daemons&Depth!=system' "${projects[@]}"
 }
 
-# The linters for shell, Python and JavaScript. The build runs the analyzers for C#.
+gate_build() {
+    local projects
+    mapfile -t projects < <(list_gate_projects)
+    uncounted build_projects "${projects[@]}" tests/coyote/Runner/Membership.Exploration.csproj
+}
+
+# The unit tests, the integration tests that run in one process, the simulator's saved scenarios and twenty of its seeds, and a short
+# Coyote search of partitions.
+gate_tests() {
+    local projects projects_at_once narrow_filter=without_long_searches
+    projects_at_once=$(nproc)
+    mapfile -t projects < <(list_gate_projects)
+    run_projects "$gate_filter" "${projects[@]}"
+}
+
+# The explorer's canaries and regression traces.
+gate_traces() { explore --suite "$(awk '/^[a-z]/ { print $1 }' tests/coyote/regressions.txt | paste -sd ,)" --iterations 1 --exhaust 0; }
+
+# Builds the whole solution with the analyzers for C#, whose warnings are errors. The other stages then use this build.
+gate_analyzers() { RunAnalyzers=true one_test build_solution; }
+
+# The linters for shell, Python and JavaScript.
 gate_lint() { scripts/lint.sh; }
 
-# Every regression trace and every suite of the explorer. The exhaustive suites are only sampled: IdealTests completes
+# Every regression trace and every suite of the explorer. The exhaustive suites are only sampled: the stage "search" completes
 # those of two nodes, and the deep tier all of them.
 gate_explore() { explore --iterations 8 --exhaust 0; }
+
+# The long searches among the xunit tests: Coyote's other clusters, each workload of the simulator, and the exhaustive models.
+gate_search() {
+    local project projects=() narrow_filter=only_long_searches results=$results/search
+    mkdir -p "$results"
+    for project in $(list_gate_projects); do
+        [[ -z ${long_searches[${project%/*}]:-} ]] || projects+=("$project")
+    done
+    run_projects "$gate_filter" "${projects[@]}"
+}
 
 # Checks that each mutant still applies. The deep tier checks that it is detected.
 gate_mutants() { one_test check_mutants; }
@@ -66,8 +110,8 @@ check_mutants() {
 # The scripts of tests/tiers themselves.
 gate_scripts() { tests/tiers/test-tiers.sh; }
 
-# Only on request: the tests already run the corpus and the property tests of every parser, and the deep tier a longer campaign.
+# A million inputs for the parsers. The tests already run the corpus and the property tests of every parser, and the deep tier a longer campaign.
 gate_fuzz() { fuzz --executions 1000000; }
 
-# The layout of C# code. This needs no build, so it runs beside that.
+# The layout of C# code.
 gate_format() { one_test dotnet format whitespace . --folder --verify-no-changes --exclude .build '**/obj'; }

@@ -4,6 +4,7 @@
 
 hang_limit=6min    # a project that finishes no test for this long is stopped and has failed
 projects_at_once=1
+narrow_filter=''   # a function that is given a project, and prints a condition to add to its filter
 passes=''          # a folder with the tests of this part that have passed, and are not run again
 
 # list_projects PATTERN [DEPTH]: the test projects whose path matches, optionally only those that contain tests of this depth.
@@ -24,7 +25,7 @@ run_projects() (
         (($(jobs -rp | wc -l) < projects_at_once)) || wait -n
         summaries+=("$results/$(basename "$project" .csproj).summary")
         rm -f "${summaries[-1]}"    # an earlier stage may have run other tests of this project
-        run_project "$1" "$project" &
+        run_project "$1${narrow_filter:+$("$narrow_filter" "$project")}" "$project" &
     done
     wait
     add_up "${summaries[@]}"

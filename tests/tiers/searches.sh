@@ -1,6 +1,29 @@
 # shellcheck shell=bash
 # The searches that the default tier runs briefly and the deep tier runs at length. Each failure prints the command that replays it.
 
+# The xunit tests that the stage "search" runs instead of the stage "tests", by project. Each word is a part of a test's full name.
+declare -A long_searches=(
+    [tests/tools/Simulation]='SimulationTests.Workload_violates SimulationTests.Text_of_a_plan_repeats SoakTests.Hour_with'
+    [tests/coyote/Cluster]='SuiteTests.Permanent_link_failure SuiteTests.Duplicate_delivery SuiteTests.Every_offered_action
+        IdealTests.Exhaustive_search'
+    [tests/coyote/Partitions]='PartitionTests.Five_nodes PartitionTests.Even_split PartitionTests.Tie_breaker PartitionTests.Pair_with
+        PartitionTests.Replicas_ PartitionTests.Caches_ PartitionTests.One_failure ReplicaSearchTests.'
+    [tests/tools/ActivitySearch]='ActivitySearchTests.No_history'
+    [tests/unit/Failover.Tests]='RandomEventOrderTests.'
+)
+
+# without_long_searches PROJECT and only_long_searches PROJECT print complementary conditions for a test filter.
+without_long_searches() {
+    local name
+    for name in ${long_searches[${1%/*}]:-}; do printf '&FullyQualifiedName!~%s' "$name"; done
+}
+
+only_long_searches() {
+    local name names=''
+    for name in ${long_searches[${1%/*}]}; do names+="|FullyQualifiedName~$name"; done
+    printf '&(%s)' "${names#|}"
+}
+
 # explore OPTION...: first the canaries, which test the explorer itself, then the regression traces and the suites.
 explore() {
     local runner=(dotnet tests/coyote/Runner/bin/Release/net10.0/Membership.Exploration.dll) code=0

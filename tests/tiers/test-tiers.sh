@@ -88,6 +88,31 @@ help_prints_the_comment_above_each_part_and_fails_without_one() (
         ! describe_parts sample parts bare >output 2>&1
 )
 
+long_searches_run_in_the_stage_search_and_only_there() (
+    source "$here/stages.sh"
+    source "$here/projects.sh"
+    source "$here/searches.sh"
+    source "$here/gate.sh"
+    long_searches=([tests/tools/Long]='A.One B.')
+    # shellcheck disable=SC2329,SC2317  # called by name
+    {
+        list_gate_projects() { printf '%s\n' tests/tools/Long/Long.csproj tests/unit/Short/Short.csproj; }
+        run_project() { echo "${2##*/} ${1#"$gate_filter"}" >>filters; }
+        add_up() { sort filters && rm filters; }
+    }
+    gate_tests >output && [[ $(<output) == $'Long.csproj &FullyQualifiedName!~A.One&FullyQualifiedName!~B.\nShort.csproj ' ]] &&
+        gate_search >output && [[ $(<output) == 'Long.csproj &(FullyQualifiedName~A.One|FullyQualifiedName~B.)' ]]
+)
+
+every_project_with_long_searches_is_one_of_the_gate() (
+    cd "$here/../.." || return
+    source "$here/projects.sh"
+    source "$here/searches.sh"
+    source "$here/gate.sh"
+    listed=$(list_gate_projects)
+    for folder in "${!long_searches[@]}"; do [[ $listed == *"$folder/"* ]] || return; done
+)
+
 every_real_part_has_a_description() {
     local tier
     for tier in gate daemons system deep; do "$here/../../test.sh" "$tier" --help 2>output >/dev/null || return; done
@@ -98,7 +123,8 @@ for test in next_runs_each_part_that_never_passed next_runs_the_oldest_part_and_
     failed_part_is_not_recorded_and_the_others_still_run part_that_exits_with_an_error_has_failed part_without_a_summary_has_failed \
     part_that_skips_everything_has_failed help_prints_the_comment_above_each_part_and_fails_without_one \
     every_real_part_has_a_description resumed_part_runs_only_the_tests_that_have_not_passed_and_is_marked \
-    stale_parts_are_those_without_a_recent_pass; do
+    stale_parts_are_those_without_a_recent_pass long_searches_run_in_the_stage_search_and_only_there \
+    every_project_with_long_searches_is_one_of_the_gate; do
     mkdir -p "$scratch/$test/tests" && cd "$scratch/$test" || exit 73
     echo '# header' >tests/last-passed.txt
     printf '%s\n' .build output >.gitignore
