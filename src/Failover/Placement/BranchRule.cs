@@ -80,8 +80,6 @@ public static class BranchRule
         foreach (var copy in set.Copies)
         {
             if (copy.Report is not { } report) return new(BranchRefusalKind.NotReported, copy.Node);
-            if (report.Branch != 0 && set is { Spec.Capabilities.MarksBranch: true, ComparesHistories: false })
-                return new(BranchRefusalKind.HasHistory, copy.Node);
             if (copy != chosen && report.State != CopyState.Empty && !IsBehind(set, report, own))
                 return new(BranchRefusalKind.MayBeAhead, copy.Node);
         }

@@ -115,11 +115,8 @@ public sealed record CopySet(ResourceSpec Spec, IReadOnlyList<DataCopy> Copies, 
     /// <summary>The positions that the primary's node has reported, also those of other resources.</summary>
     internal IReadOnlyList<ReplayPosition> Positions { get; init; } = [];
 
-    /// <inheritdoc cref="Quorum.ProtocolFeatures.CheckedPromotions"/>
-    internal bool ChecksPromotions { get; init; }
-
-    /// <inheritdoc cref="Quorum.ProtocolFeatures.ComparedHistories"/>
-    internal bool ComparesHistories { get; init; }
+    /// <summary>The keeper compares a copy of another branch with the primary, and positions can justify a promotion.</summary>
+    internal bool ComparesHistories => Spec.Capabilities.MarksBranch;
 
     /// <summary>A planned stop of the primary waits for <see cref="CopyOrder.Prepare"/>. No replicated decision reads this.</summary>
     internal bool AwaitsPreparation { get; init; }
@@ -232,7 +229,7 @@ public sealed record CopySet(ResourceSpec Spec, IReadOnlyList<DataCopy> Copies, 
 
         // A primary that keeps its role is safe without a current record, because it still waits for every copy that could be promoted.
         // A usable copy reports no position during its promotion.
-        var isUnopened = ChecksPromotions && Primary is { IsRunning: false } && report is not { IsUsable: true, Position: null };
+        var isUnopened = Primary is { IsRunning: false } && report is not { IsUsable: true, Position: null };
         if (isHolder) return isUnopened ? CheckOwnLog(node, report, record) : null;
         if (FindCopy(node) is { IsGoingDown: true }) return PromotionObstacle.NotReported;
         if (IsRecovering(report)) return PromotionObstacle.Recovering;
@@ -280,8 +277,7 @@ public sealed record CopySet(ResourceSpec Spec, IReadOnlyList<DataCopy> Copies, 
     private IEnumerable<DataCopy> ListPeers(NodeId node) => Copies.Where(copy =>
         copy.Node != node && copy is { IsReachable: true, IsStarted: true, IsStopping: false } && GetSyncState(copy) == SyncState.InSync);
 
-    private bool OwesPosition(DataCopy peer) =>
-        peer.Report is not { } report || (LacksPosition(report) && (report.IsCold || ChecksPromotions));
+    private static bool OwesPosition(DataCopy peer) => peer.Report is not { } report || LacksPosition(report);
 
     private static bool IsRecovering(CopyReport report) => report.IsCold && LacksPosition(report);
 

@@ -226,8 +226,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
             case KeeperEvent.Stopped stopped:
                 if (stopped.InDoubt) effects.Submit(new Operation.ProbeRequired(stopped.Name));
                 var ended = new Operation.Ended(stopped.Name, stopped.StartNumber, stopped.Failed, stopped.LeaseEnded, stopped.Reason);
-                var failure = _context.ProtocolVersion >= ProtocolFeatures.FailureKinds ? stopped.Failure : null;
-                OnEnded(ended with { Failure = failure }, effects);
+                OnEnded(ended with { Failure = stopped.Failure }, effects);
                 break;
             case KeeperEvent.Troubled(var name, var number, var trouble, var reason) troubled:
                 OnTroubled(new Operation.Troubled(name, number, trouble, reason)
@@ -382,9 +381,8 @@ public sealed class FailoverNode : IInlineReplicatedTable
     {
         if (now < NextTableDeadline) return;
         List<Operation> due = [.. _reminders.Take(now)];
-        foreach (var retry in now >= _nextRetry ? _retries.Take(now) : [])
-            due.Add(_context.ProtocolVersion >= ProtocolFeatures.RetriesOnAllNodes ? retry : retry with { MayMoveGroup = false });
-        effects.SubmitTogether(due, _context.ProtocolVersion);
+        if (now >= _nextRetry) due.AddRange(_retries.Take(now));
+        effects.SubmitTogether(due);
         _context.HasChanged = true;
     }
 
@@ -523,7 +521,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
     /// <summary>Replaces the table with the serialized one, in whichever format that is. Malformed input changes nothing.</summary>
     private void ReadTable(ref StateReader reader, bool isDurable)
     {
-        var state = isDurable && EarlierVersions.Includes(reader.ProtocolVersion)
+        var state = isDurable && reader.ProtocolVersion < EarlierVersions.CurrentLayout
             ? EarlierTableReader.Read(ref reader)
             : TableCodec.Read(ref reader, isDurable);
         if (state is not null) _context.Table = Table.WithState(state);
@@ -585,13 +583,10 @@ public sealed class FailoverNode : IInlineReplicatedTable
     /// <summary>Returns the keeper's missing prerequisites, and the resources whose probe fails for another reason.</summary>
     private NotReadyResource[] ListNotReady() =>
     [
-        .. _keeperReadiness.Where(CanBeReplicated).UnionBy(
+        .. _keeperReadiness.UnionBy(
             _prober.ListInconclusive().Select(static name => new NotReadyResource(name, NotReadyCause.ProbeFails)),
             static each => each.Name),
     ];
-
-    private bool CanBeReplicated(NotReadyResource resource) =>
-        resource.Cause != NotReadyCause.SecretMissing || _context.ProtocolVersion >= ProtocolFeatures.MissingSecrets;
 
     /// <summary>Outside a primary view only the latest result is kept, or a flapping probe would fill the queue of operations.</summary>
     private void ReportConnectivity(IFailoverEffects effects)

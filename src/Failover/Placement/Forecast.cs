@@ -37,7 +37,7 @@ public sealed class Forecast
     /// <summary>For a forecast returned by <see cref="After"/>, the fencing that leads to it; otherwise empty.</summary>
     public IReadOnlyList<FencingForecast> Fenced { get; }
 
-    private RankRule RankRule => new(_table.State, _table.State.Activity.ProtocolVersion);
+    private RankRule RankRule => new(_table.State);
 
     /// <summary>Creates the forecast for a cluster without resources. Assumes that each keeper answers once it is needed.</summary>
     /// <param name="members">At least one node.</param>

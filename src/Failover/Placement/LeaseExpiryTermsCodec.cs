@@ -2,10 +2,7 @@ using Membership.Quorum;
 
 namespace Membership.Failover;
 
-/// <summary>
-/// Appends <see cref="LeaseExpiryTerms"/> to a small value of protocol version 4. The default terms leave its byte unchanged, and no other
-/// terms exist while that version is active.
-/// </summary>
+/// <summary>Appends <see cref="LeaseExpiryTerms"/> to a small value. The default terms leave its byte unchanged.</summary>
 internal static class LeaseExpiryTermsCodec
 {
     private const byte TermsFollow = 0x80;

@@ -24,7 +24,6 @@ internal sealed record RecordedCommand(LogPosition Position, Operation Command)
 
     public static void WriteAll(StateWriter writer, IReadOnlyCollection<RecordedCommand> commands)
     {
-        if (writer.ProtocolVersion < ProtocolFeatures.MergedCommands) return;
         writer.WriteUInt16((ushort)commands.Count);
         foreach (var (position, command) in commands)
         {
@@ -36,7 +35,7 @@ internal sealed record RecordedCommand(LogPosition Position, Operation Command)
     public static List<RecordedCommand> ReadAll(ref StateReader reader)
     {
         List<RecordedCommand> commands = [];
-        if (reader.ProtocolVersion < ProtocolFeatures.MergedCommands) return commands;
+        if (reader.ProtocolVersion < EarlierVersions.MergedCommands) return commands;
         for (var left = reader.ReadCount(BytesMin); left > 0; left--)
         {
             var (position, command) = (reader.ReadPosition(), Operation.Read(reader.ReadBlob()));

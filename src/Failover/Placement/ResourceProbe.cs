@@ -10,7 +10,7 @@ namespace Membership.Failover;
 /// </remarks>
 public sealed record ResourceProbe(IReadOnlyList<string> Command)
 {
-    /// <summary>Marks a required probe. It exceeds all configured weights, which is all that protocol version 5 makes of it.</summary>
+    /// <summary>Marks a required probe. It exceeds all configured weights.</summary>
     public const int RequiredWeight = 100_000;
 
     private const string WeightName = "weight=", RunOnName = "run_on=", EmptyWord = "%00", PassPrefix = "passes ";

@@ -88,7 +88,7 @@ public sealed record ResourceSpec(string Name, string Type, string Settings)
 
     /// <summary>
     /// The file sets <see cref="StopTimeout"/> to the value of the default, so that a unit's longer limit does not apply. Each node reads
-    /// this from its own file. It is not in the digest either, which must equal that of release 0.2.0 for the same file.
+    /// this from its own file. It is not in the digest either, which must stay the same for the same file.
     /// </summary>
     public bool PinsDefaultStopTimeout { get; init; }
 

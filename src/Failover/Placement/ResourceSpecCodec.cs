@@ -19,7 +19,7 @@ public static class ResourceSpecCodec
     {
         var writer = new StateWriter();
         foreach (var spec in specs) Write(writer, spec);
-        // Only non-default values are appended, so files without them keep the digest that older releases compute.
+        // Only non-default values are appended, so that the digest of a file without them matches the one in a saved table.
         foreach (var spec in specs.Where(static spec => spec.FencesOnStopFailure != spec.Exclusive)) writer.WriteString(spec.Name);
         foreach (var spec in specs.Where(static spec => spec.MustNotFreeze)) writer.WriteString($"{spec.Name} is not frozen");
         foreach (var spec in specs.Where(static spec => spec.Parameters is not null)) writer.WriteString($"{spec.Name} {spec.Parameters}");
@@ -29,7 +29,7 @@ public static class ResourceSpecCodec
         return digest == 0 ? 1 : digest;
     }
 
-    /// <summary>Omits the settings that each node reads from its own file, because older releases could not read them.</summary>
+    /// <summary>Omits the settings that each node reads from its own file.</summary>
     internal static void Write(StateWriter writer, ResourceSpec spec)
     {
         writer.WriteString(spec.Name);
@@ -38,7 +38,7 @@ public static class ResourceSpecCodec
         writer.WriteNodeIds(spec.Prefer);
         writer.WriteNodeIds(spec.Only);
         writer.WriteString(spec.With ?? "");
-        // An older daemon ignores the empty names, and passes them on.
+        // An empty name at the end of each list encodes a flag.
         writer.WriteStrings(spec.IsIndependent ? [.. spec.After, ""] : spec.After);
         writer.WriteStrings(spec.FailsAlone ? [.. spec.ApartFrom, ""] : spec.ApartFrom);
         writer.WriteByte((byte)spec.Failback);
@@ -59,7 +59,7 @@ public static class ResourceSpecCodec
         writer.WriteString(spec.CopyOf ?? "");
         writer.WriteString(spec.Router ?? "");
 
-        // An older daemon ignores the empty name, and passes it on.
+        // An empty name precedes the resource whose secondary this one follows.
         writer.WriteStrings(spec.WithSecondary is { } name ? [.. spec.WithCopy.Where(each => each != name), "", name] : spec.WithCopy);
         CapacityNeed.WriteAll(writer, spec.Needs);
         writer.WriteByte((byte)(spec.Replication?.MinInSync ?? 0));

@@ -25,7 +25,7 @@ public sealed class RideThrough
         _reliability = new LeaseReliability(context);
     }
 
-    /// <summary>The grace in effect, which is zero until all members support it.</summary>
+    /// <summary>The value of <c>timing.grace</c> that is in effect.</summary>
     public TimeSpan Grace => _context.Grace;
 
     internal Instant NextDeadline =>

@@ -23,7 +23,7 @@ public enum TakeoverReadiness
 /// <param name="Slots">See <see cref="CopyObservation.Slots"/>.</param>
 public sealed record SwitchoverFacts(bool IsLagging, bool NeedsPreparation, IReadOnlyList<CopySlot> Slots)
 {
-    /// <summary>Every copy reports this until <see cref="ProtocolFeatures.CheckedPromotions"/> is active.</summary>
+    /// <summary>The facts of a copy that has nothing to report. They are not serialized.</summary>
     public static SwitchoverFacts None { get; } = new(IsLagging: false, NeedsPreparation: false, []);
 
     public bool Equals(SwitchoverFacts? other) =>

@@ -15,7 +15,7 @@ internal sealed class DiskImage
 
     public DiskImage(ActivityTable table, bool isReloaded, bool isDurable)
     {
-        var writer = new StateWriter();
+        var writer = new StateWriter { ProtocolVersion = ProtocolVersions.Newest };
         ActivityCodec.WriteNodes(writer, table.Nodes, isDurable);
         foreach (var instance in table.Instances)
         {
@@ -33,7 +33,7 @@ internal sealed class DiskImage
 
     public ActivityTable Read()
     {
-        var reader = new StateReader(_bytes);
+        var reader = new StateReader(_bytes) { ProtocolVersion = ProtocolVersions.Newest };
         var table = new ActivityTable(ActivityCodec.ReadNodes(ref reader, _isDurable)) { Position = _position };
         foreach (var (name, traits) in _instances) table.Add(ActivityCodec.ReadInstance(ref reader, name, traits, _isDurable));
         return reader.IsComplete ? table : throw new InvalidOperationException("The codec cannot read what it has written.");

@@ -23,7 +23,7 @@ public static class Expectations
             "n2 StallDisk; n1 Grant a; n1 Start a; n1 Stop a; n2 Grant a; not n2 Start a"),
         new(
             In("departure-needs-no-fencing", TwoNode),
-            $"{RunsOnN1}; n1 Stop a; n1 Depart probed; n1 Exit; n2 FormView n2; not n2 Grant a; n2 Clear; n2 Grant a; n2 Start a"),
+            $"{RunsOnN1}; n1 Stop a; n1 Depart probed; n1 Exit; n2 FormView n2; n2 Grant a; n2 Start a; n2 Clear"),
         new(
             In("departure-ends-unused-grant", TwoNode),
             "n1 Grant a; n1 Depart probed; n1 Exit; n2 FormView n2; n2 Clear; n2 Grant a"),

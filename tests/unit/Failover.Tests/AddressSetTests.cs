@@ -1,6 +1,5 @@
 using Membership.KeeperContract;
 using Membership.Links;
-using Membership.Quorum;
 
 namespace Membership.Failover.Tests;
 
@@ -181,27 +180,9 @@ public sealed class AddressSetTests
     }
 
     [Fact]
-    public void Earlier_protocol_version_treats_the_key_as_with()
+    public void Reports_that_arrive_together_are_one_operation()
     {
-        var cluster = new FailoverTestCluster(3, Set);
-        cluster.QuorumStateOverride = state => state with { ProtocolVersion = ProtocolVersions.V5 };
-        cluster[1].ResourcesThatHangOnStart.Add("a");
-
-        cluster.FormViews([1, 2, 3]);
-        cluster.RunForSeconds(5);
-
-        Assert.Equal(["1 starts a"], cluster.KeeperActionLog);
-    }
-
-    [Theory]
-    [InlineData(ProtocolVersions.V5, 3)]
-    [InlineData(ProtocolVersions.V6, 1)]
-    public void Reports_that_arrive_together_are_one_operation(uint version, int operations)
-    {
-        var cluster = new FailoverTestCluster(2, "a only=1; b only=1; c only=1 restarts=0")
-        {
-            QuorumStateOverride = state => state with { ProtocolVersion = version },
-        };
+        var cluster = new FailoverTestCluster(2, "a only=1; b only=1; c only=1 restarts=0");
         cluster[1].ResourcesThatHangOnStart.UnionWith(["a", "b", "c"]);
         cluster.FormViews([1, 2]);
         cluster.RunForSeconds(5);
@@ -218,7 +199,7 @@ public sealed class AddressSetTests
         cluster.Settle();
 
         Assert.StartsWith("a@1 running; b@1 running; c failed", cluster.ResourceStatesText, StringComparison.Ordinal);
-        Assert.Equal(operations, cluster.MessageCount - before);
+        Assert.Equal(1, cluster.MessageCount - before);
         Assert.IsType<Operation.Ended>(Assert.Single(history).Operation);
     }
 

@@ -8,20 +8,18 @@ public sealed class AdministrationTests
 {
     private const string Database = "db exclusive unit=db prefer=1";
 
-    [Theory]
-    [InlineData(ProtocolVersions.V5, "1 stops db, 1 starts db", false)]
-    [InlineData(ProtocolVersions.V6, "", true)]
-    public void New_check_reaches_the_keeper_without_a_restart(uint version, string actions, bool isSent)
+    [Fact]
+    public void New_check_reaches_the_keeper_without_a_restart()
     {
-        var cluster = new FailoverTestCluster(3, Database) { QuorumStateOverride = state => state with { ProtocolVersion = version } };
+        var cluster = new FailoverTestCluster(3, Database);
         cluster.FormViews([1, 2, 3]);
         cluster.RunForSeconds(2);
         cluster.KeeperActionLog.Clear();
 
         cluster.ReloadResources($"{Database} check=5");
 
-        Assert.Equal(actions, string.Join(", ", cluster.KeeperActionLog));
-        Assert.Equal(isSent ? cluster.StatusOf("db").Spec.Settings : null, cluster[1].ChangedChecks.GetValueOrDefault("db"));
+        Assert.Empty(cluster.KeeperActionLog);
+        Assert.Equal(cluster.StatusOf("db").Spec.Settings, cluster[1].ChangedChecks.GetValueOrDefault("db"));
     }
 
     [Fact]

@@ -25,20 +25,18 @@ public sealed class BranchRuleTests
         Assert.Equal(BranchRefusalKind.MayBeAhead, Promote(CreateSet(Chosen, other with { Branch = 2 })));
         Assert.Equal(BranchRefusalKind.MayBeAhead, Promote(CreateSet(Chosen, other with { Position = new(1, 2, 100, false) })));
         Assert.Equal(BranchRefusalKind.MayBeAhead, Promote(CreateSet(Chosen with { Position = new(1, 2, 200, false) }, other)));
-        Assert.Equal(BranchRefusalKind.HasHistory, Promote(CreateSet(Chosen, other) with { ComparesHistories = false }));
     }
 
     [Theory]
-    [InlineData(true, 1, null)]
-    [InlineData(true, 2, BranchRefusalKind.IsNeeded)]
-    [InlineData(false, 1, BranchRefusalKind.IsInSync)]
-    public void Copy_in_sync_is_rebuilt_if_writes_continue(bool comparesHistories, int minInSync, BranchRefusalKind? expected)
+    [InlineData("postgresql", 1, null)]
+    [InlineData("postgresql", 2, BranchRefusalKind.IsNeeded)]
+    [InlineData("drbd", 1, BranchRefusalKind.IsInSync)]
+    public void Copy_in_sync_is_rebuilt_if_writes_continue(string type, int minInSync, BranchRefusalKind? expected)
     {
-        var set = CreateSet(Chosen, Report(Second, 2, 200), minInSync) with
+        var set = CreateSet(Chosen, Report(Second, 2, 200), minInSync, type) with
         {
             Record = new InSyncRecord(1, [new(First, 1), new(Second, 2)], [First, Second], []) { RoleStart = 5 },
             Primary = new PrimaryGrant(First, 5, IsRunning: true, IsStopping: false),
-            ComparesHistories = comparesHistories,
         };
 
         Assert.Equal(expected, BranchRule.CheckRebuild(set, Second)?.Kind);
@@ -49,8 +47,7 @@ public sealed class BranchRuleTests
     private static CopyReport Report(NodeId node, uint timeline, ulong offset) =>
         new("db", 1, CopyState.Idle) { Identity = node.Value, Branch = 1, IsUsable = true, Position = new(1, timeline, offset, true) };
 
-    private static CopySet CreateSet(CopyReport own, CopyReport other, int minInSync = 1) => new(
-        new ResourceSpec("db", "postgresql", "{}") { Replication = new() { MinInSync = minInSync } },
-        [new(First, true, false, own), new(Second, true, false, other)], Record: null, IsCurrent: true)
-    { ComparesHistories = true };
+    private static CopySet CreateSet(CopyReport own, CopyReport other, int minInSync = 1, string type = "postgresql") => new(
+        new ResourceSpec("db", type, "{}") { Replication = new() { MinInSync = minInSync } },
+        [new(First, true, false, own), new(Second, true, false, other)], Record: null, IsCurrent: true);
 }

@@ -1,4 +1,3 @@
-using Membership.Quorum;
 using Membership.ResourceTypes;
 using Membership.Tests;
 
@@ -149,22 +148,6 @@ public sealed class CheckTrialTests
                 cluster.ReloadResources(file);
             }
         }
-    }
-
-    [Fact]
-    public void Cluster_with_older_daemons_has_no_trials()
-    {
-        var cluster = new FailoverTestCluster(3, Database)
-        {
-            QuorumStateOverride = static state => state with { ProtocolVersion = ProtocolVersions.V6 },
-        };
-        cluster.FormViews([1, 2, 3]);
-        cluster.RunForSeconds(2);
-
-        cluster.ReloadResources($"{Database} health=2");
-
-        Assert.Null(cluster.StatusOf("db").ProvenSettings);
-        Assert.Equal(cluster.StatusOf("db").Spec.Settings, cluster[1].KeeperSettings["db"]);
     }
 
     [Theory]

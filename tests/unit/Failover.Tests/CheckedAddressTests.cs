@@ -1,5 +1,4 @@
 using Membership.KeeperContract;
-using Membership.Quorum;
 
 namespace Membership.Failover.Tests;
 
@@ -19,21 +18,6 @@ public sealed class CheckedAddressTests
         Fail(cluster, node: 1, kind);
 
         Assert.Equal($"front@{owner} running; report@{owner} running", cluster.ResourceStatesText);
-    }
-
-    [Fact]
-    public void Address_restarts_in_place_while_release_0_2_may_be_a_member()
-    {
-        var cluster = new FailoverTestCluster(3, "front type=ip prefer=1,2")
-        {
-            QuorumStateOverride = static state => state with { ProtocolVersion = ProtocolVersions.V6 },
-        };
-        cluster.FormViews([1, 2, 3]);
-        cluster.RunForSeconds(5);
-
-        Fail(cluster, node: 1, RunFailureKind.CheckFailed);
-
-        Assert.Equal("front@1 running", cluster.ResourceStatesText);
     }
 
     [Fact]

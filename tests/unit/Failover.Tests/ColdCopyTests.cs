@@ -56,25 +56,22 @@ public sealed class ColdCopyTests
         Assert.Equal(PromotionObstacle.NotReported, CreateSet(Report(First, 200), stuck).FindObstacle(Second));
     }
 
-    [Theory]
-    [InlineData(false, null)]
-    [InlineData(true, PromotionObstacle.Recovering)]
-    public void Cold_copy_waits_for_the_position_of_a_peer_that_kept_running(bool isVersion6, PromotionObstacle? expected)
+    [Fact]
+    public void Cold_copy_waits_for_the_position_of_a_peer_that_kept_running()
     {
         var set = CreateSet(Report(First, 200), Started(Report(Second, null) with { Conditions = CopyConditions.None }));
 
-        Assert.Equal(expected, (set with { ChecksPromotions = isVersion6 }).FindObstacle(First));
+        Assert.Equal(PromotionObstacle.Recovering, set.FindObstacle(First));
     }
 
     [Theory]
-    [InlineData(false, 199, null)]
-    [InlineData(true, 199, PromotionObstacle.Behind)]
-    [InlineData(true, null, PromotionObstacle.Recovering)]
-    [InlineData(true, 200, null)]
-    public void Role_that_was_granted_before_a_crash_was_reported_is_no_exemption(bool isVersion6, int? own, PromotionObstacle? expected)
+    [InlineData(199, PromotionObstacle.Behind)]
+    [InlineData(null, PromotionObstacle.Recovering)]
+    [InlineData(200, null)]
+    public void Role_that_was_granted_before_a_crash_was_reported_is_no_exemption(int? own, PromotionObstacle? expected)
     {
         var report = Report(First, own) with { IsUsable = own is not null };
-        var set = CreateSet(report, Started(Report(Second, 200))) with { ChecksPromotions = isVersion6 };
+        var set = CreateSet(report, Started(Report(Second, 200)));
 
         Assert.Equal(expected, (set with { Primary = new(First, 7, IsRunning: false, IsStopping: false) }).FindObstacle(First));
     }

@@ -106,6 +106,8 @@ public sealed class DecisionLogTests
     [Theory]
     [InlineData(3u)]
     [InlineData(4u)]
+    [InlineData(5u)]
+    [InlineData(6u)]
     public void Views_of_earlier_protocol_versions_are_skipped_and_later_views_are_checked(uint version)
     {
         var earlier = RecordedView.Read(_log.Steps.First(static step => step.Input == DecisionInput.View).Bytes.Span)!;
@@ -124,10 +126,10 @@ public sealed class DecisionLogTests
     [Fact]
     public void View_with_a_report_of_an_earlier_version_replays_before_and_after_anonymization()
     {
-        var local = new StateWriter();
+        var local = new StateWriter { ProtocolVersion = ProtocolVersions.Newest };
         _table.WriteLocal(local);
-        // A new node of release 0.1.0 encodes its first report under version 4.
-        TableMember[] members = [new(Self, 1, local.ToArray(), ProtocolVersions.Oldest), new(new NodeId(2), 1, local.ToArray(), 4)];
+        // A new node of release 0.3.0 encodes its first report under version 5.
+        TableMember[] members = [new(Self, 1, local.ToArray(), ProtocolVersions.Newest), RecordedBytesTests.LoadFirstReport(version: 5)];
         _table.BeginView(new LogPosition(++_era, 0), members, earlierLeasesExpired: true);
         Settle();
 

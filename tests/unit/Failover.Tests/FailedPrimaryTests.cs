@@ -1,7 +1,6 @@
 using Membership.Failover.Table;
 using Membership.KeeperContract;
 using Membership.Links;
-using Membership.Quorum;
 
 namespace Membership.Failover.Tests;
 
@@ -11,15 +10,13 @@ public sealed class FailedPrimaryTests
     private static readonly NodeId First = new(1);
 
     [Theory]
-    [InlineData(ProtocolVersions.V6, "", 1, "2 starts db, 1 starts db@n1")]
-    [InlineData(ProtocolVersions.V6, " prefer=1 failback=always", 1, "2 starts db, 1 starts db@n1")]
-    [InlineData(ProtocolVersions.V6, "", 0, "1 starts db@n1, 1 starts db")]
-    [InlineData(ProtocolVersions.V5, "", 1, "1 starts db@n1, 1 starts db")]
-    public void Promotable_copy_that_kept_running_takes_over_first(uint version, string options, int secondaryScore, string starts)
+    [InlineData("", 1, "2 starts db, 1 starts db@n1")]
+    [InlineData(" prefer=1 failback=always", 1, "2 starts db, 1 starts db@n1")]
+    [InlineData("", 0, "1 starts db@n1, 1 starts db")]
+    public void Promotable_copy_that_kept_running_takes_over_first(string options, int secondaryScore, string starts)
     {
         var specs = ResourceSpecParser.Parse($"db type=ocf with_copy=db{options}; db type=ocf copies=1,2");
         var table = TestTable.Create(2, [.. specs.Select(static spec => spec with { Replication = new() })]);
-        table.SetProtocolVersion(version);
         RunKeepers(table, secondaryScore);
         table.Apply(First, new Operation.ResourceCommand("db", ResourceAction.Move, First));
 

@@ -1,17 +1,14 @@
 using Membership.KeeperContract;
-using Membership.Quorum;
 
 namespace Membership.Failover.Tests;
 
-/// <summary>Tests that the kind of a failure is replicated, and only once all nodes can read it.</summary>
+/// <summary>Tests that the kind of a failure is replicated.</summary>
 public sealed class FailureKindTests
 {
-    [Theory]
-    [InlineData(ProtocolVersions.V5, null)]
-    [InlineData(ProtocolVersions.V6, RunFailureKind.CheckFailed)]
-    public void Kind_reaches_the_members_and_a_node_that_joins_later(uint version, RunFailureKind? expected)
+    [Fact]
+    public void Kind_reaches_the_members_and_a_node_that_joins_later()
     {
-        var cluster = new FailoverTestCluster(3, "web only=1") { QuorumStateOverride = state => state with { ProtocolVersion = version } };
+        var cluster = new FailoverTestCluster(3, "web only=1");
         cluster.FormViews([1, 2]);
         cluster.RunForSeconds(5);
         var stopped = new KeeperEvent.Stopped("web", cluster.StatusOf("web").StartNumber, "it hangs", Failed: true, LeaseEnded: false);
@@ -20,7 +17,9 @@ public sealed class FailureKindTests
         cluster.Settle();
         cluster.FormViews([1, 2, 3]);
 
-        Assert.All(cluster.Nodes, node => Assert.Equal(expected, Assert.Single(node.Failover.State.Resources[0].Failures).Value.Kind));
+        Assert.All(
+            cluster.Nodes,
+            node => Assert.Equal(RunFailureKind.CheckFailed, Assert.Single(node.Failover.State.Resources[0].Failures).Value.Kind));
     }
 
     [Fact]

@@ -1,5 +1,4 @@
 using Membership.Links;
-using Membership.Quorum;
 
 namespace Membership.Failover.Tests;
 
@@ -128,21 +127,9 @@ public sealed class HoldNodeTests
         Assert.Equal(new NodeId(1), cluster.StatusOf("db").HeldOn);
     }
 
-    [Fact]
-    public void Hold_of_an_earlier_protocol_version_gets_its_node_at_the_upgrade()
+    private static FailoverTestCluster CreateHeldOnSecondNode(string resources)
     {
-        var cluster = CreateHeldOnSecondNode(Group, ProtocolVersions.V6);
-        Assert.Null(cluster.StatusOf("db").HeldOn);
-
-        cluster.QuorumStateOverride = static state => state with { ProtocolVersion = ProtocolFeatures.HoldsKeepNode };
-        cluster.FormViews([1, 2, 3]);
-
-        Assert.Equal(new NodeId(2), cluster.StatusOf("db").HeldOn);
-    }
-
-    private static FailoverTestCluster CreateHeldOnSecondNode(string resources, uint version = ProtocolVersions.Newest)
-    {
-        var cluster = new FailoverTestCluster(3, resources) { QuorumStateOverride = state => state with { ProtocolVersion = version } };
+        var cluster = new FailoverTestCluster(3, resources);
         cluster.FormViews([1, 2, 3]);
         cluster.RunForSeconds(2);
         cluster.ActOnResource("data", ResourceAction.Move, 2);

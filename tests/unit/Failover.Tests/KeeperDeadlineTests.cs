@@ -24,18 +24,16 @@ public sealed class KeeperDeadlineTests
         Assert.All([1, 2, 3], id => Assert.InRange(GetSecondsLeft(cluster, id, WaitStep.Stop), 795, 800));
     }
 
-    [Theory]
-    [InlineData(ProtocolVersions.V6, 55, 63)]
-    [InlineData(ProtocolVersions.V7, 900, 903)]
-    public void Limit_of_a_start_is_sent_only_if_all_members_can_read_it(uint version, int low, int high)
+    [Fact]
+    public void Limit_of_a_start_reaches_all_members()
     {
-        var cluster = CreateWithHangingStart(version);
+        var cluster = CreateWithHangingStart();
         var sentBytes = cluster[1].SentBytes;
 
         Report(cluster, new KeeperEvent.TimeLeft("db", cluster.StatusOf("db").StartNumber, IsStop: false, 900_000));
 
-        Assert.Equal(version >= ProtocolFeatures.TimeLeft, cluster[1].SentBytes > sentBytes);
-        Assert.All([1, 2], id => Assert.InRange(GetSecondsLeft(cluster, id, WaitStep.Start), low, high));
+        Assert.True(cluster[1].SentBytes > sentBytes);
+        Assert.All([1, 2], id => Assert.InRange(GetSecondsLeft(cluster, id, WaitStep.Start), 900, 903));
     }
 
     [Theory]
@@ -43,7 +41,7 @@ public sealed class KeeperDeadlineTests
     [InlineData(1, false)]
     public void Limit_of_another_step_or_run_does_not_apply(uint offset, bool isStop)
     {
-        var cluster = CreateWithHangingStart(ProtocolVersions.V7);
+        var cluster = CreateWithHangingStart();
 
         Report(cluster, new KeeperEvent.TimeLeft("db", cluster.StatusOf("db").StartNumber + offset, isStop, 900_000));
 
@@ -53,7 +51,7 @@ public sealed class KeeperDeadlineTests
     [Fact]
     public void Limit_of_a_finished_start_does_not_apply_to_a_later_restart()
     {
-        var cluster = CreateWithHangingStart(ProtocolVersions.V7);
+        var cluster = CreateWithHangingStart();
         Report(cluster, new KeeperEvent.TimeLeft("db", cluster.StatusOf("db").StartNumber, IsStop: false, 900_000));
         cluster[1].ReportResourceRecovered("db");
         cluster.RunForSeconds(1);
@@ -65,9 +63,9 @@ public sealed class KeeperDeadlineTests
         Assert.InRange(GetSecondsLeft(cluster, 2, WaitStep.Start), 55, 63);
     }
 
-    private static FailoverTestCluster CreateWithHangingStart(uint version)
+    private static FailoverTestCluster CreateWithHangingStart()
     {
-        var cluster = new FailoverTestCluster(2, "db only=1") { QuorumStateOverride = state => state with { ProtocolVersion = version } };
+        var cluster = new FailoverTestCluster(2, "db only=1");
         cluster[1].ResourcesThatHangOnStart.Add("db");
         cluster.FormViews([1, 2]);
         cluster.RunForSeconds(5);

@@ -1,5 +1,4 @@
 using Membership.Links;
-using Membership.Quorum;
 
 namespace Membership.Failover.Tests;
 
@@ -113,20 +112,6 @@ public sealed class MergedCommandTests
         Assert.True(_cluster.StatusOf("web").IsHeld && _cluster.StatusOf("db").IsHeld);
         Assert.Equal((false, true), (_cluster[1].HasProcess("web"), _cluster[2].HasProcess("web")));
         Assert.False(_cluster[2].HasProcess("db"));
-    }
-
-    [Fact]
-    public void Cluster_that_is_being_upgraded_adopts_the_newer_history_as_its_old_daemons_do()
-    {
-        _cluster.QuorumStateOverride = static state => state with { ProtocolVersion = ProtocolVersions.V6 };
-        Merge();
-        ServeAlone(1);
-        Command(1, "web", ResourceAction.Stop);
-        ServeAlone(2);
-
-        Merge();
-
-        Assert.False(_cluster.StatusOf("web").IsStopped);
     }
 
     private void ServeAlone(int node)

@@ -1,5 +1,4 @@
 using Membership.Links;
-using Membership.Quorum;
 
 namespace Membership.Failover.Tests;
 
@@ -27,17 +26,15 @@ public sealed class ObservationTests
         Assert.Equal(actions, string.Join(", ", cluster.KeeperActionLog));
     }
 
-    [Theory]
-    [InlineData(ProtocolVersions.V5, "1 starts data, 1 starts db")]
-    [InlineData(ProtocolVersions.V6, LateRestart)]
-    public void Service_that_started_since_the_last_probe_is_found_before_the_mount(uint version, string actions)
+    [Fact]
+    public void Service_that_started_since_the_last_probe_is_found_before_the_mount()
     {
-        var cluster = CreateStopped(version);
+        var cluster = CreateStopped();
         cluster[1].StartByHand("db");
 
         cluster.ActOnResource("data", ResourceAction.Start);
 
-        Assert.Equal(actions, string.Join(", ", cluster.KeeperActionLog));
+        Assert.Equal(LateRestart, string.Join(", ", cluster.KeeperActionLog));
     }
 
     [Fact]
@@ -181,9 +178,9 @@ public sealed class ObservationTests
         new ResourceSpec("db", "systemd", """{"unit":"db","health":{"tcp":"10.0.0.1:5"}}""")
             .WithoutHealthCheck().FindSettings<ResourceTypes.SystemdSettings>());
 
-    private static FailoverTestCluster CreateStopped(uint version = ProtocolVersions.Newest)
+    private static FailoverTestCluster CreateStopped()
     {
-        var cluster = new FailoverTestCluster(3, Group) { QuorumStateOverride = state => state with { ProtocolVersion = version } };
+        var cluster = new FailoverTestCluster(3, Group);
         cluster.FormViews([1, 2, 3]);
         cluster.RunForSeconds(2);
         cluster.ActOnResource("data", ResourceAction.Stop);

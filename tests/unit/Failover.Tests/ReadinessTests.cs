@@ -23,18 +23,16 @@ public sealed class ReadinessTests
             "web is not ready on node 2: its systemd unit is not installed", Assert.Single(cluster.StatusOf("ip").Obstacles).Reason);
     }
 
-    [Theory]
-    [InlineData(Quorum.ProtocolVersions.V6, 0)]
-    [InlineData(Quorum.ProtocolVersions.V7, 1)]
-    public void Missing_secret_is_reported_only_if_all_members_know_that_cause(uint version, int reports)
+    [Fact]
+    public void Missing_secret_is_reported()
     {
-        var cluster = new FailoverTestCluster(3, Group) { QuorumStateOverride = state => state with { ProtocolVersion = version } };
+        var cluster = new FailoverTestCluster(3, Group);
         cluster.FormViews([1, 2, 3]);
 
         cluster[2].ReportNotReady([new("web", NotReadyCause.SecretMissing)]);
         cluster.RunForSeconds(2);
 
-        Assert.Equal(reports, cluster.StatusOf("web").NotReady.Count);
+        Assert.Single(cluster.StatusOf("web").NotReady);
     }
 
     [Fact]

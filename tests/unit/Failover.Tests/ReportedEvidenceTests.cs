@@ -1,6 +1,5 @@
 using Membership.KeeperContract;
 using Membership.Links;
-using Membership.Quorum;
 
 namespace Membership.Failover.Tests;
 
@@ -27,12 +26,10 @@ public sealed class ReportedEvidenceTests
         Assert.Equal([(new NodeId(2), "/bin/gateway")], cluster.StatusOf("web").FailedWeightedProbes);
     }
 
-    [Theory]
-    [InlineData(ProtocolVersions.V6, false)]
-    [InlineData(ProtocolVersions.V7, true)]
-    public void Wait_for_a_package_upgrade_is_replicated_only_if_all_members_can_read_it(uint version, bool isReplicated)
+    [Fact]
+    public void Wait_for_a_package_upgrade_is_replicated()
     {
-        var cluster = new FailoverTestCluster(2, "web only=1") { QuorumStateOverride = state => state with { ProtocolVersion = version } };
+        var cluster = new FailoverTestCluster(2, "web only=1");
         cluster.FormViews([1, 2]);
         cluster.RunForSeconds(5);
 
@@ -41,6 +38,6 @@ public sealed class ReportedEvidenceTests
             cluster[1]);
         cluster.RunForSeconds(1);
 
-        Assert.Equal(isReplicated, cluster[2].Failover.Table.State.Catalog.Find("web")?.Record.Trouble?.AwaitsPackageUpgrade);
+        Assert.True(cluster[2].Failover.Table.State.Catalog.Find("web")?.Record.Trouble?.AwaitsPackageUpgrade);
     }
 }

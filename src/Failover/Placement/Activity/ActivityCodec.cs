@@ -126,12 +126,11 @@ internal static class ActivityCodec
         return instance;
     }
 
-    /// <summary>Protocol version 4 has only the first flag.</summary>
     private static void WriteHoldAndClaims(StateWriter writer, InstanceActivity instance, bool isDurable)
     {
         var hold = (instance.IsHeld ? HeldFlag : 0) | (instance.IsForgotten ? ForgottenFlag : 0);
         var claims = (instance.ResolvedClaims.Count > 0 ? ResolvedClaimsFlag : 0) | (instance.Earlier is null ? 0 : EarlierDefinitionFlag);
-        var isReleased = instance.IsReleasedInView && !isDurable && writer.ProtocolVersion >= ProtocolFeatures.OrderlyStop;
+        var isReleased = instance.IsReleasedInView && !isDurable;
         writer.WriteByte((byte)(hold | claims | (isReleased ? ReleasedFlag : 0)));
         if (instance.ResolvedClaims.Count > 0) ClaimCodec.Write(writer, instance.ResolvedClaims);
         if (instance.Earlier is not { } earlier) return;
@@ -143,6 +142,7 @@ internal static class ActivityCodec
         writer.WriteBoolean(earlier.MayBeRenamed);
     }
 
+    /// <summary>Protocol version 4 has only the first flag.</summary>
     private static void ReadHoldAndClaims(ref StateReader reader, InstanceActivity instance)
     {
         var flags = reader.ReadByte();

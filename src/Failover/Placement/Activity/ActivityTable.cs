@@ -185,8 +185,7 @@ internal sealed class ActivityTable(NodeEvidence nodes)
         // A reservation starts nothing, and another change may replace an instance before it is confirmed.
         instance.IsNew &= grant.Phase == GrantPhase.Reserved;
 
-        // The release outlasts this grant, which the view after a departure drops if the keeper does not have it yet.
-        if (grant.Phase != GrantPhase.Reserved && ProtocolVersion < ProtocolFeatures.OrderlyStop) instance.IsReleasedInView = false;
+        // IsReleasedInView stays set, because the view after a departure drops this grant if the keeper does not have it yet.
         nodes.HaveHadGrants.Add(grant.Node);
         if (instance.Traits.IsExclusive && grantedAt == Position) Disks.Await(Position);
     }

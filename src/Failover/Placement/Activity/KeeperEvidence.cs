@@ -1,5 +1,4 @@
 using Membership.Links;
-using Membership.Quorum;
 
 namespace Membership.Failover.Activity;
 
@@ -84,8 +83,7 @@ internal static class KeeperEvidence
         table.Nodes.Members[node] = KeeperState.None;
 
         // A mere voter loses its doubts. If a view is the first to show its keeper again, that must count as a start, to require a probe.
-        if (table.ProtocolVersion >= ProtocolFeatures.ProbesAfterExemption && table.Nodes.RunsNoResources(node))
-            RecordIdentity(table, node, table.Nodes.Keepers[node] with { Session = 0 });
+        if (table.Nodes.RunsNoResources(node)) RecordIdentity(table, node, table.Nodes.Keepers[node] with { Session = 0 });
         foreach (var instance in table.Instances) ProbeEvidence.DropNeedlessDoubts(table, instance);
     }
 

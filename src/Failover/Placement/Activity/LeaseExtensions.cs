@@ -22,7 +22,6 @@ internal sealed record LeaseExtensions(RestartLease? Restart, IReadOnlyList<(str
 
     public void Write(StateWriter writer)
     {
-        if (writer.ProtocolVersion < ProtocolFeatures.MergedLeases) return;
         writer.WriteBoolean(Restart is not null);
         if (Restart is { } lease)
         {
@@ -40,7 +39,7 @@ internal sealed record LeaseExtensions(RestartLease? Restart, IReadOnlyList<(str
 
     public static LeaseExtensions Read(ref StateReader reader)
     {
-        if (reader.ProtocolVersion < ProtocolFeatures.MergedLeases) return None;
+        if (reader.ProtocolVersion < EarlierVersions.MergedLeases) return None;
         RestartLease? restart = reader.ReadBoolean() ? new RestartLease(reader.ReadUInt64(), reader.ReadUInt32()) : null;
         List<(string, LeaseExpiryTerms)> grants = [];
         for (var left = reader.ReadCount(sizeof(uint) + 1 + sizeof(uint)); left > 0; left--)

@@ -1,5 +1,4 @@
 using Membership.Links;
-using Membership.Quorum;
 using Membership.ResourceTypes;
 
 namespace Membership.Failover.Activity;
@@ -125,7 +124,7 @@ internal static class SafetyRule
     /// protects nothing (I99). A first start still waits, which gives the nodes' probes time to report.
     /// </summary>
     private static bool HaveAllKeepersReported(ActivityTable table, InstanceActivity instance) =>
-        table.ProtocolVersion >= ProtocolFeatures.PromptReturn && instance is { LastGrantNumber: > 0, Grants.Count: <= 1 }
+        instance is { LastGrantNumber: > 0, Grants.Count: <= 1 }
         && !instance.Doubts.Any(static doubt => doubt.IsAboutGrant) && table.Nodes.AllNodes.All(table.Nodes.IsAnswering);
 
     private static Refusal? FindRival(

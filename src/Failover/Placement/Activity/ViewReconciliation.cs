@@ -1,5 +1,4 @@
 using Membership.Links;
-using Membership.Quorum;
 
 namespace Membership.Failover.Activity;
 
@@ -83,7 +82,7 @@ internal sealed class ViewReconciliation
     /// between, so an instance that was released there still has no lease anywhere.
     /// </summary>
     private bool FollowsOnlyDepartures() =>
-        _table.ProtocolVersion >= ProtocolFeatures.OrderlyStop && !IsMerge && Nodes.PossiblyActive.Count == 0
+        !IsMerge && Nodes.PossiblyActive.Count == 0
         && Nodes.Members.Count < _previousMembers.Length && !Nodes.Members.Keys.Except(_previousMembers).Any()
         && _previousMembers.All(node => Nodes.IsMember(node) || Nodes.Departures.ContainsKey(node));
 

@@ -116,7 +116,6 @@ internal sealed class CopyTable
             writer.WriteNodeId(request.Node);
             writer.WriteUInt64(request.Branch);
             writer.WriteNodeIds(request.Claimants);
-            if (writer.ProtocolVersion < ProtocolFeatures.StayedDown) continue;
             writer.WriteBoolean(request.Origin is not null);
             request.Origin?.Write(writer);
         }
@@ -145,7 +144,7 @@ internal sealed class CopyTable
         {
             table.Requests[reader.ReadString()] = new BranchRequest(reader.ReadNodeId(), reader.ReadUInt64(), reader.ReadNodeIds())
             {
-                Origin = reader.ProtocolVersion >= ProtocolFeatures.StayedDown
+                Origin = reader.ProtocolVersion >= EarlierVersions.RequestOrigins
                     && reader.ReadBoolean() ? BranchOrigin.Read(ref reader) : null,
             };
         }

@@ -69,7 +69,7 @@ internal sealed class StatusBuilder(InstanceCatalog catalog, FencingPolicy fenci
     private IEnumerable<(NodeId, string)> FindFailedWeightedProbes(ResourceSpec spec) =>
         from member in Members
         from probe in spec.WeightedProbes
-        where (member.LatestProbeReport ?? member.FailedProbes).Contains(probe)
+        where member.LatestProbeReport.Contains(probe)
         select (member.Node, probe);
 
     private Absence GetAbsence(NodeId node) => new(node, Nodes.Absences.Of(node));

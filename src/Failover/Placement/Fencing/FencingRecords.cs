@@ -126,7 +126,7 @@ internal sealed class FencingRecords
         foreach (var (node, record) in known)
         {
             writer.WriteNodeId(node);
-            writer.WriteUInt32(isDurable && writer.ProtocolVersion < ProtocolFeatures.StoredWatchdogs ? 0 : record.Watchdog);
+            writer.WriteUInt32(record.Watchdog);
             writer.WriteBoolean(!isDurable && record.IsClear);
             writer.WriteBoolean(record.HasLeftCleanly);
             writer.WriteBoolean(record.IsWantedOff);

@@ -1,6 +1,5 @@
 using Membership.Failover.Activity;
 using Membership.Links;
-using Membership.Quorum;
 
 namespace Membership.Failover.Fencing;
 
@@ -103,7 +102,6 @@ internal readonly struct FencingSteps(FencingState state, ActivityTable activity
     {
         if (record.Watchdog == milliseconds) return;
         record.Watchdog = milliseconds;
-        if (activity.ProtocolVersion < ProtocolFeatures.StoredWatchdogs) return;
         record.WatchdogChangedAt = activity.Position;
         activity.Disks.Await(activity.Position);
     }

@@ -14,7 +14,7 @@ internal static class ActivitySummary
         var holder = grant?.Node ?? default;
         var doubt = grant is { IsStopping: false } ? SafetyRule.FindDoubtAfterStop(activity, holder, holder) : null;
         var adoptableOn = FindAdoptableCopy(entry);
-        var isInSet = catalog.FindSetHead(entry.Instance) is not null;
+        var isInSet = entry.Instance.SetHead is not null;
         var isIdleSetHead = isInSet && grant is null && entry.Instance.Leader is null;
         return new PlacementFacts
         {
@@ -67,7 +67,7 @@ internal static class ActivitySummary
                 return (follower.Name, node);
 
             // A member of a set needs nothing of the others, so they need not wait for its node.
-            if (catalog[follower].Record.HeldOn is { } heldOn && follower != head && !catalog.IsIndependent(follower)
+            if (catalog[follower].Record.HeldOn is { } heldOn && follower != head && !follower.IsIndependent
                 && head.MayRunOn(heldOn))
                 return (follower.Name, heldOn);
         }

@@ -13,7 +13,7 @@ internal static class AddressSets
 
     /// <summary>Returns the members of the set that this instance heads. There are none for any other instance.</summary>
     public static IEnumerable<InstanceEntry> ListMembers(InstanceCatalog catalog, Instance head) =>
-        catalog.FindSetHead(head) == head ? head.Set.Select(member => catalog[member]) : [];
+        head.SetHead == head ? head.Set.Select(member => catalog[member]) : [];
 
     /// <summary>Makes the starts of a set wait until it has left its previous node. A member that cannot leave blocks no other.</summary>
     public static void AwaitDepartures(InstanceCatalog catalog, InstanceEntry head, Func<InstanceEntry, bool> isPinned)
@@ -30,7 +30,7 @@ internal static class AddressSets
 
     /// <summary>For a member that is no address: returns the head of its set if the node has given up all addresses, or null.</summary>
     public static InstanceEntry? FindLostHead(InstanceCatalog catalog, InstanceEntry entry, NodeId node) =>
-        !entry.Spec.Capabilities.IsAddress && catalog.FindSetHead(entry.Instance) is { } head
+        !entry.Spec.Capabilities.IsAddress && entry.Instance.SetHead is { } head
         && !ListMembers(catalog, head).Any(member => member.Spec.Capabilities.IsAddress && (member.Holder ?? member.Wish.Target) == node)
             ? catalog[head]
             : null;
@@ -40,7 +40,7 @@ internal static class AddressSets
     {
         if (entry.Wish.LeavingMember is { } leaving && catalog[leaving].Holder is { } node)
             return new StartWait(WaitKind.SetLeaving, Node: node, Other: leaving.Name);
-        if (entry.Spec.Capabilities.IsAddress || catalog.FindSetHead(entry.Instance) is not { } head) return null;
+        if (entry.Spec.Capabilities.IsAddress || entry.Instance.SetHead is not { } head) return null;
         var members = ListMembers(catalog, head);
         var awaited = members.TakeWhile(member => member != entry).FirstOrDefault(IsBeingTried)?.Instance
             ?? (members.Any(member => member.IsRunning && member.Holder == target && member.Spec.Capabilities.IsAddress) ? null : head);

@@ -11,7 +11,7 @@ internal sealed class CarrierRule(InstanceCatalog catalog, Candidate[] members, 
     /// <summary>The ports of one switch lose and regain their carriers within this time of each other.</summary>
     public static readonly TimeSpan PortSpread = TimeSpan.FromSeconds(3);
 
-    /// <summary>Stands for no limit. It is a number, because the keeper of 0.1.0 understands that too.</summary>
+    /// <summary>Stands for no limit. It is a number, because the keeper's contract has no other way to express that.</summary>
     public static readonly TimeSpan Unlimited = TimeSpan.FromDays(36500);
 
     private readonly IReadOnlyDictionary<string, NotReadyCause>? _ownFaults = Array.Find(members, member => member.Node == node).NotReady;

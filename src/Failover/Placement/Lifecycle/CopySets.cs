@@ -23,9 +23,6 @@ internal static class CopySets
                 ? new PrimaryGrant(grant.Node, grant.Number, role.IsRunning, grant.IsStopping)
                 : null,
             Positions = role.Holder is { } holder ? table.Positions.GetValueOrDefault(holder, []) : [],
-            ChecksPromotions = catalog.Activity.ProtocolVersion >= ProtocolFeatures.CheckedPromotions,
-            ComparesHistories =
-                role.Spec.Capabilities.MarksBranch && catalog.Activity.ProtocolVersion >= ProtocolFeatures.ComparedHistories,
             Request = table.Requests.GetValueOrDefault(role.Name),
             Transition = table.Transitions.GetValueOrDefault(role.Name),
             Unheard = entry is { IsCurrent: false }
@@ -44,10 +41,9 @@ internal static class CopySets
             .Where(copy => copy.Activity.IsRemoved == role.Activity.IsRemoved);
 
     /// <summary>Returns true for a copy that has failed lately, and for whose data no in-sync set vouches.</summary>
-    public static bool MayHaveLostData(InstanceCatalog catalog, InstanceEntry copy) =>
+    public static bool MayHaveLostData(InstanceEntry copy) =>
         (copy.Record.Failures.Count > 0 || copy.AwaitsStopAfterFailure)
-        && copy.Spec is { Replication: not null, Capabilities.KeepsInSyncSet: false }
-        && catalog.Activity.ProtocolVersion >= ProtocolFeatures.RetriesOnAllNodes;
+        && copy.Spec is { Replication: not null, Capabilities.KeepsInSyncSet: false };
 
     /// <summary>Applies an operation on a resource with roles. Returns false if it is of another kind or the resource is unknown.</summary>
     public static bool Apply(InstanceCatalog catalog, NodeId sender, Operation operation)
@@ -64,8 +60,7 @@ internal static class CopySets
                 catalog.Activity.Disks.Await(catalog.Activity.Position);
                 break;
             case Operation.Promote { StayedDown.Count: > 0 } stated when Describe(catalog, catalog.Find(stated.Name)) is { } set:
-                if (catalog.Activity.ProtocolVersion >= ProtocolFeatures.StayedDown
-                    && BranchRule.CheckStatement(set, stated.Node, stated.StayedDown) is null)
+                if (BranchRule.CheckStatement(set, stated.Node, stated.StayedDown) is null)
                     table.Requests[stated.Name] = BranchRule.CreateContinuation(set, stated.Node, CreateSalt(catalog.Activity, sender));
                 break;
             case Operation.Promote promote when Describe(catalog, catalog.Find(promote.Name)) is { } set:
@@ -116,7 +111,7 @@ internal static class CopySets
         return new DataCopy(node, nodes.IsMember(node) || nodes.IsRestarting(node), grant is { IsStopping: true }, report)
         {
             IsStarted = grant is not null,
-            MayHaveLostData = MayHaveLostData(catalog, copy),
+            MayHaveLostData = MayHaveLostData(copy),
             IsGoingDown = grant is { IsStopping: true } || copy.Record.Trouble is { Trouble: Trouble.Stopping or Trouble.Stuck },
         };
     }

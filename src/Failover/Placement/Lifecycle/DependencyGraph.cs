@@ -156,11 +156,11 @@ internal readonly struct DependencyGraph(InstanceCatalog catalog)
         return found;
     }
 
-    private bool IsStillUsed(InstanceEntry dependent, InstanceEntry support) =>
+    private static bool IsStillUsed(InstanceEntry dependent, InstanceEntry support) =>
         dependent.Record.FormerSupports.Contains(support.Name)
-        && (dependent.Activity.IsRemoved || support.Activity.IsReplaced || (dependent.Activity.IsHeld && catalog.KeepsIntent));
+        && (dependent.Activity.IsRemoved || support.Activity.IsReplaced || dependent.Activity.IsHeld);
 
-    private EdgeKind GetColocationKind(Instance follower) => catalog.IsIndependent(follower) ? EdgeKind.Follows : EdgeKind.Requires;
+    private static EdgeKind GetColocationKind(Instance follower) => follower.IsIndependent ? EdgeKind.Follows : EdgeKind.Requires;
 
     private static EdgeKind GetOrderKind(Instance later, Instance earlier) =>
         earlier is { Clone: null, Spec.Capabilities.AwaitsStopAfterFailure: true } && later.FindHead() == earlier.FindHead()

@@ -1,6 +1,5 @@
 using Membership.Failover.Activity;
 using Membership.Links;
-using Membership.Quorum;
 
 namespace Membership.Failover.Lifecycle;
 
@@ -9,7 +8,6 @@ internal static class HoldNodes
 {
     public static void Update(InstanceCatalog catalog)
     {
-        if (catalog.Activity.ProtocolVersion < ProtocolFeatures.HoldsKeepNode) return;
         foreach (var entry in catalog.Entries)
         {
             entry.Record.HeldOn = entry.Activity is { IsHeld: true, IsRemoved: false } && FindNode(catalog, entry) is { } node

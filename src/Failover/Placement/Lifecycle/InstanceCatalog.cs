@@ -2,7 +2,6 @@ using Membership.Failover.Activity;
 using Membership.Failover.Copies;
 using Membership.Failover.Planner;
 using Membership.Links;
-using Membership.Quorum;
 
 namespace Membership.Failover.Lifecycle;
 
@@ -74,26 +73,7 @@ internal sealed class InstanceCatalog(ActivityTable activity)
 
     public CopyTable CopyTable { get; init; } = new();
 
-    /// <inheritdoc cref="ProtocolFeatures.Observations"/>
-    public bool UsesObservations => activity.ProtocolVersion >= ProtocolFeatures.Observations;
-
-    /// <inheritdoc cref="ProtocolFeatures.WholeLoad"/>
-    public bool CountsWholeLoad => activity.ProtocolVersion >= ProtocolFeatures.WholeLoad;
-
-    /// <inheritdoc cref="ProtocolFeatures.LastingIntent"/>
-    public bool KeepsIntent => activity.ProtocolVersion >= ProtocolFeatures.LastingIntent;
-
     public InstanceEntry this[Instance instance] => _entries[instance.Index];
-
-    /// <summary>Returns the first address of the instance's set, or null. Without sets, <c>same_node_as</c> acts as <c>with</c>.</summary>
-    public Instance? FindSetHead(Instance instance) =>
-        (instance.Spec.IsIndependent ? instance.Leader : instance) is { Set.Count: > 0 } head
-        && activity.ProtocolVersion >= ProtocolFeatures.AddressSets
-            ? head
-            : null;
-
-    /// <summary>Returns true for the members of a set other than its first address.</summary>
-    public bool IsIndependent(Instance instance) => instance.Spec.IsIndependent && FindSetHead(instance) is not null;
 
     /// <summary>Translates a resource's configuration into what the Activity part needs to know.</summary>
     public static InstanceTraits GetTraits(ResourceSpec spec) => new()
@@ -124,8 +104,7 @@ internal sealed class InstanceCatalog(ActivityTable activity)
             var before = Find(spec.Name);
             var isRedefined = before is not null && IsRedefined(before, spec);
             if (isRedefined && before is { Holder: null }) InstanceEvents.OnResetFailures(this, before);
-            if (before is not null && activity.ProtocolVersion >= ProtocolFeatures.CheckTrials)
-                CheckTrials.OnConfigured(before, spec, isRedefined);
+            if (before is not null) CheckTrials.OnConfigured(before, spec, isRedefined);
             var defined = activity.Define(spec.Name, GetTraits(spec), isRedefined);
             if (before is null && IsCloneHeld(spec.CopyOf)) ProbeEvidence.SetHeld(activity, defined, isHeld: true);
             next.Add((spec, before?.Record ?? new InstanceRecord { IsStopped = IsStoppedEverywhere(spec.ConfiguredName) }));
@@ -161,10 +140,9 @@ internal sealed class InstanceCatalog(ActivityTable activity)
     }
 
     /// <summary>A keeper takes over new checks and timeouts for what it runs, so those alone outdate no grant.</summary>
-    private bool IsRedefined(InstanceEntry before, ResourceSpec spec) =>
+    private static bool IsRedefined(InstanceEntry before, ResourceSpec spec) =>
         (before.Spec.Type, before.Spec.Settings) != (spec.Type, spec.Settings)
-        && (activity.ProtocolVersion < ProtocolFeatures.LiveAdministration || before.Activity is not { MayBeGranted: true, Earlier: null }
-            || before.Spec.GetServiceKey() != spec.GetServiceKey());
+        && (before.Activity is not { MayBeGranted: true, Earlier: null } || before.Spec.GetServiceKey() != spec.GetServiceKey());
 
     /// <summary>A stopped clone stays stopped on a node that is added, and so does a resource that gains or loses its copies.</summary>
     private bool IsStoppedEverywhere(string name) =>

@@ -1,6 +1,5 @@
 using Membership.Failover.Activity;
 using Membership.Links;
-using Membership.Quorum;
 
 namespace Membership.Failover.Lifecycle;
 
@@ -77,13 +76,13 @@ internal static class InstanceEvents
         if (!ended.HasFailed || ended.LeaseEnded || wasSuperseded || wasStoppedByHand) return;
         var count = record.Failures.TryGetValue(node, out var before) ? before.Count : 0;
         record.Failures[node] =
-            new ResourceFailure(catalog.Activity.Nodes.Keepers[node].Incarnation, count + 1, ended.Reason, Classify(catalog, entry, ended));
+            new ResourceFailure(catalog.Activity.Nodes.Keepers[node].Incarnation, count + 1, ended.Reason, Classify(entry, ended));
         record.Restart = entry.HasFailedOn(node) || record.IsStopped ? null : (node, ended.StartNumber);
 
         // An earlier move does not ask for the promotion of a copy that has failed since.
-        if (CopySets.MayHaveLostData(catalog, entry) && catalog.Find(entry.Spec.ConfiguredName) is { } role) ForgetMove(role, node);
+        if (CopySets.MayHaveLostData(entry) && catalog.Find(entry.Spec.ConfiguredName) is { } role) ForgetMove(role, node);
         if (!entry.HasFailedOn(node)) return;
-        if (ended.Failure == RunFailureKind.AddressInUse && catalog.FindSetHead(entry.Instance) is not null) return;
+        if (ended.Failure == RunFailureKind.AddressInUse && entry.Instance.SetHead is not null) return;
 
         // The whole group leaves that node.
         ForgetMove(entry, node);
@@ -91,10 +90,9 @@ internal static class InstanceEvents
     }
 
     /// <summary>Restarting an address cannot repair the service that it checks, and each attempt takes a whole start timeout.</summary>
-    private static RunFailureKind? Classify(InstanceCatalog catalog, InstanceEntry entry, Operation.Ended ended) =>
+    private static RunFailureKind? Classify(InstanceEntry entry, Operation.Ended ended) =>
         ended.Failure is RunFailureKind.CheckFailed or RunFailureKind.StartTimedOut
         && entry.Spec is { Capabilities.IsAddress: true, Restarts: ResourceSpec.RestartsDefault }
-        && catalog.Activity.ProtocolVersion >= ProtocolFeatures.CheckedAddresses
             ? RunFailureKind.ServiceDown
             : ended.Failure;
 
@@ -120,7 +118,7 @@ internal static class InstanceEvents
         var (nodes, record) = (catalog.Activity.Nodes, entry.Record);
         record.Trouble = null;
         if (record.MovedTo is { } moved && !nodes.IsMember(moved) && !nodes.IsRestarting(moved)
-            && !(catalog.KeepsIntent && entry.Activity.HasDoubt(moved, DoubtCause.LostGrant)))
+            && !entry.Activity.HasDoubt(moved, DoubtCause.LostGrant))
             record.MovedTo = null;
         foreach (var (node, failure) in record.Failures.ToArray())
         {
@@ -146,7 +144,7 @@ internal static class InstanceEvents
     {
         ProbeEvidence.SetHeld(catalog.Activity, entry.Activity, isHeld);
         entry.Activity.IsForgotten &= isHeld;
-        if (!isHeld && catalog.KeepsIntent && !entry.Activity.IsRemoved)
+        if (!isHeld && !entry.Activity.IsRemoved)
             entry.Record.FormerSupports =
                 [.. entry.Record.FormerSupports.Where(name => catalog.Find(name) is { Activity.IsReplaced: true })];
         foreach (var former in catalog.Entries.Where(static each => each.Activity is { IsRemoved: true, IsForgotten: false }))

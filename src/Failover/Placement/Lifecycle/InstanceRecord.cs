@@ -93,12 +93,10 @@ internal sealed class InstanceRecord
         var hasMore = lastStop is not null || FormerSupports.Count > 0 || RenamedFrom is not null || IsUnproven || abandoned != 0
             || FencedFor is not null;
         var hasKinds = !isDurable && Failures.Values.Any(static failure => failure.Kind is not null);
-        var heldOn = writer.ProtocolVersion >= ProtocolFeatures.HoldsKeepNode ? HeldOn : null;
-        var proven = writer.ProtocolVersion >= ProtocolFeatures.CheckTrials ? ProvenSettings : null;
         writer.WriteByte((byte)((IsStopped ? StoppedFlag : 0) | (hasServers ? ServersFlag : 0) | (hasMore ? StopRuleFlag : 0)
-            | (hasKinds ? FailureKindsFlag : 0) | (heldOn is null ? 0 : HeldOnFlag) | (proven is null ? 0 : ProvenSettingsFlag)));
-        if (heldOn is { } held) writer.WriteNodeId(held);
-        if (proven is not null) writer.WriteString(proven);
+            | (hasKinds ? FailureKindsFlag : 0) | (HeldOn is null ? 0 : HeldOnFlag) | (ProvenSettings is null ? 0 : ProvenSettingsFlag)));
+        if (HeldOn is { } held) writer.WriteNodeId(held);
+        if (ProvenSettings is { } proven) writer.WriteString(proven);
         if (hasMore) WriteStopRuleFields(writer, lastStop, abandoned);
         if (hasServers) Servers.Write(writer, isDurable);
         writer.WriteNodeId(MovedTo ?? default);

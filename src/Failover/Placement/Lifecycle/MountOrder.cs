@@ -49,7 +49,7 @@ internal readonly struct MountOrder(InstanceCatalog catalog)
     public HashSet<(InstanceEntry User, NodeId Node)> FindUsersToStop()
     {
         HashSet<(InstanceEntry, NodeId)> found = [];
-        foreach (var mount in catalog.UsesObservations ? catalog.Entries : [])
+        foreach (var mount in catalog.Entries)
         {
             if (mount is not { IsWaiting: true, Spec.MayBeMount: true, Wish.Target: { } node }
                 || StartConditions.FindWait(catalog, mount, node) is not { Kind: WaitKind.Dependent })

@@ -57,7 +57,7 @@ internal static class StartConditions
         }
 
         if (AddressSets.FindWait(catalog, entry, target) is { } forSet) return forSet;
-        if (entry.Instance.Leader is { } leader && !catalog.IsIndependent(entry.Instance)
+        if (entry.Instance.Leader is { } leader && !entry.Instance.IsIndependent
             && (!IsUp(catalog, leader) || catalog[leader].Holder != target))
             return new StartWait(WaitKind.Leader, Node: target, Other: leader.Name);
         if (entry.Instance.Dependencies.Find(other => !IsUp(catalog, other)) is { } dependency)
@@ -74,13 +74,11 @@ internal static class StartConditions
     }
 
     /// <summary>Returns a mount that the instance needs on the node and that was not last seen active there, or null.</summary>
-    public static InstanceEntry? FindInactiveMount(InstanceCatalog catalog, InstanceEntry entry, NodeId node) => catalog.UsesObservations
-        ? new MountOrder(catalog).ListMounts(entry, node).FirstOrDefault(mount => mount.Observe(node) != Observation.Active)
-        : null;
+    public static InstanceEntry? FindInactiveMount(InstanceCatalog catalog, InstanceEntry entry, NodeId node) =>
+        new MountOrder(catalog).ListMounts(entry, node).FirstOrDefault(mount => mount.Observe(node) != Observation.Active);
 
     private static bool IsUp(InstanceCatalog catalog, Instance support) =>
-        catalog[support] is { IsRunning: true, Holder: { } node } entry
-        && (!catalog.UsesObservations || entry.Observe(node) == Observation.Active);
+        catalog[support] is { IsRunning: true, Holder: { } node } entry && entry.Observe(node) == Observation.Active;
 
     /// <summary>
     /// A running service must stop before storage starts beneath it, or it would keep writing to files that are then hidden. Without an
@@ -88,7 +86,7 @@ internal static class StartConditions
     /// </summary>
     private static StartWait? FindDependentWait(InstanceCatalog catalog, InstanceEntry entry, NodeId target)
     {
-        if (catalog.UsesObservations && entry.Spec.MayBeMount) return new MountOrder(catalog).FindWait(entry, target);
+        if (entry.Spec.MayBeMount) return new MountOrder(catalog).FindWait(entry, target);
         if (entry is not { Activity.IsNew: true, Spec.Capabilities.AwaitsStopAfterFailure: true }
             || entry.Activity.HasDoubt(target, DoubtCause.Unmanaged))
             return null;

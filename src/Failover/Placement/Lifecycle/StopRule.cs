@@ -84,7 +84,7 @@ internal sealed class StopRule(InstanceCatalog catalog)
     public InstanceEntry? FindAwaitedDependent(InstanceEntry entry)
     {
         if ((FindOwnAwaitedDependent(entry) ?? FindAwaitedSuccessorElsewhere(entry)) is { } own) return own;
-        if (!IsMoving(entry) || catalog.FindSetHead(entry.Instance) is not { } head) return null;
+        if (!IsMoving(entry) || entry.Instance.SetHead is not { } head) return null;
         if (_awaitedBySets.TryGetValue(head, out var awaited)) return awaited;
         return _awaitedBySets[head] = AddressSets.ListMembers(catalog, head).Where(IsMoving).Select(FindOwnAwaitedDependent)
             .FirstOrDefault(static dependent => dependent is { Activity.ActiveGrant.Phase: not GrantPhase.StopFailed });
@@ -232,7 +232,7 @@ internal sealed class StopRule(InstanceCatalog catalog)
     /// <summary>A member leaves with the first address of its set, and for the same reason. It stays when that only restarts.</summary>
     private StopVerdict? FindDepartureOfSet(InstanceEntry entry, NodeId node)
     {
-        if (entry.Wish.Target == node || entry.Instance.Leader is not { } leader || !catalog.IsIndependent(entry.Instance)) return null;
+        if (entry.Wish.Target == node || entry.Instance.Leader is not { } leader || !entry.Instance.IsIndependent) return null;
         var head = catalog[leader];
         if (head.Holder != node) return null;
         if (head.Activity.ActiveGrant is { IsStopping: false }) return Judge(head) is { IsAllowed: true } verdict ? verdict : null;

@@ -25,7 +25,7 @@ internal sealed class Succession
         _pins = graph.FindPins().ToDictionary(static pin => pin.Key.Name, static pin => pin.Value.Name);
         _usedOnHold = (
             from held in catalog.Entries
-            where held.Activity.IsHeld && catalog.KeepsIntent
+            where held.Activity.IsHeld
             from node in ListNodes(held.Activity).Concat(held.Activity.GetNodesInDoubt(DoubtCause.Unmanaged))
             from support in graph.CollectSupports(held, node, EdgeKind.Uses).Skip(1)
             select (Held: held.Name, Support: support.Name)).ToLookup(static each => each.Held, static each => each.Support);

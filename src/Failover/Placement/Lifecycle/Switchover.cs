@@ -20,7 +20,7 @@ internal static class Switchover
 
     /// <summary>Returns true if a restart would lose a slot or wait for a replay elsewhere, or if the role would come back.</summary>
     public static bool ShouldRestartInPlace(InstanceCatalog catalog, InstanceEntry role) =>
-        CopySets.Describe(catalog, role) is { ChecksPromotions: true, Spec.Capabilities.KeepsInSyncSet: true, Primary: { } primary } set
+        CopySets.Describe(catalog, role) is { Spec.Capabilities.KeepsInSyncSet: true, Primary: { } primary } set
         && role.Wish.Target == primary.Node
         && (role.Record.MovedTo == primary.Node
             || (role.Spec is { Failback: Failback.Always, Prefer: [var preferred, ..] } && preferred == primary.Node)
@@ -31,7 +31,7 @@ internal static class Switchover
     public static InstanceEntry? FindRestartingCopy(InstanceCatalog catalog, InstanceEntry role) =>
         role.Record is { Restart: (var node, 0), LastStop.Reason: StopReason.OperatorRestart or StopReason.NewSettings }
         && role.Activity.ActiveGrant is not { IsStopping: false } && (role.Record.MovedTo ?? node) == node
-        && CopySets.Describe(catalog, role) is { ChecksPromotions: true } set
+        && CopySets.Describe(catalog, role) is { } set
         && set.FindObstacle(node) is PromotionObstacle.NotReported or PromotionObstacle.Recovering
         && !(set.FindCopy(node)?.Report is { IsUsable: false } report && report.Conditions.HasFlag(CopyConditions.NeedsAttention))
         && FindCopy(catalog, role, node) is { Record.Trouble: null } copy

@@ -1,7 +1,6 @@
 using Membership.Failover.Activity;
 using Membership.Failover.Planner;
 using Membership.Links;
-using Membership.Quorum;
 
 namespace Membership.Failover.Lifecycle;
 
@@ -38,14 +37,12 @@ internal sealed class Transitions
     private static long Place(InstanceCatalog catalog, PlacementFacts[] facts, Candidate[] members)
     {
         var entries = catalog.Entries;
-        var (wishes, steps) =
-            PlacementPlanner.Place([.. entries.Select(static entry => entry.Instance)], facts, members, catalog.CountsWholeLoad);
+        var (wishes, steps) = PlacementPlanner.Place([.. entries.Select(static entry => entry.Instance)], facts, members);
         for (var i = 0; i < wishes.Length; i++) entries[i].Wish = wishes[i];
         foreach (var member in members.Where(static each => each.Obstacle is ObstacleKind.Standby or ObstacleKind.Leaving))
         {
-            var isClusterStop = member.IsQuorumEnding && catalog.Activity.ProtocolVersion >= ProtocolFeatures.StopOrderAcrossNodes;
             foreach (var entry in entries.Where(entry => entry.Holder == member.Node && entry.Wish.Target != member.Node))
-                entry.Wish = entry.Wish with { Eviction = member.Obstacle, IsPartOfClusterStop = isClusterStop };
+                entry.Wish = entry.Wish with { Eviction = member.Obstacle, IsPartOfClusterStop = member.IsQuorumEnding };
         }
 
         return steps;
@@ -202,7 +199,7 @@ internal sealed class Transitions
             _catalog, role, [.. due.Keys.OrderBy(step => (IsRecovery(step), step.Action, step.Node))],
             step => (step.Action >= RoleAction.Start) == (due[step].Holder is null) && CanStep(due[step]), step => TakeStep(due[step]));
 
-        bool IsRecovery(RoleStep step) => step.Action == RoleAction.Start && CopySets.MayHaveLostData(_catalog, due[step]);
+        bool IsRecovery(RoleStep step) => step.Action == RoleAction.Start && CopySets.MayHaveLostData(due[step]);
     }
 
     private void Start(InstanceEntry entry, NodeId target)
@@ -211,8 +208,7 @@ internal sealed class Transitions
         var record = entry.Record;
         (record.PlacedBy, record.PlacedNumber, record.IsFailbackDue, record.Trouble) = (entry.Wish.Cause, entry.StartNumber, false, null);
         (record.FormerSupports, record.RenamedFrom) = ([], null);
-        if (_catalog.KeepsIntent && record.MovedTo is { } moved && !_catalog.Activity.Nodes.IsMember(moved)
-            && !_catalog.Activity.Nodes.IsRestarting(moved))
+        if (record.MovedTo is { } moved && !_catalog.Activity.Nodes.IsMember(moved) && !_catalog.Activity.Nodes.IsRestarting(moved))
             record.MovedTo = null;
 
         // The keeper may hand the grant back with the claims that it has resolved. The next grant goes to the same node.
@@ -229,7 +225,7 @@ internal sealed class Transitions
         foreach (var follower in leader.Instance.Followers.Select(instance => _catalog[instance]))
         {
             if (follower.Activity.Grants.Count > 0 || follower.Activity.IsHeld || follower.Wish.Target != node) continue;
-            if (_catalog.IsIndependent(follower.Instance)) continue;
+            if (follower.Instance.IsIndependent) continue;
             if (_catalog.Activity.TryGrant(follower.Activity, node, GrantPhase.Reserved)) ReserveFollowers(follower, node);
         }
     }

@@ -168,7 +168,7 @@ internal sealed class ActivityProber(LocalContext context, KeeperTracker keeper)
     private void ReportUnknown(ProbeCandidate candidate, IFailoverEffects effects)
     {
         var spec = candidate.Spec;
-        if (!context.UsesObservations || !context.IsLive || keeper.IsFrozen || !spec.Exclusive) return;
+        if (!context.IsLive || keeper.IsFrozen || !spec.Exclusive) return;
         if (spec.Capabilities.StopsByProgram && context.Table.ListMounts(spec.Name, context.Self).Any()) return;
         candidate.IsTakenForInactive = false;
         effects.Submit(new Operation.ProbeRequired(spec.Name));

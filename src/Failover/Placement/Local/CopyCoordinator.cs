@@ -11,7 +11,6 @@ internal sealed class CopyCoordinator(LocalContext context, KeeperTracker keeper
     private readonly SortedDictionary<string, LocalCopy> _copies = new(StringComparer.Ordinal);
     private readonly SortedDictionary<string, (RecordWriter Writer, DurableAttributes Attributes)> _records = new(StringComparer.Ordinal);
     private WitnessGrantId? _reportedWitnessHistory;
-    private uint _reportedVersion;
 
     public IReadOnlyList<CopyReport> Reports => _reports.Latest;
 
@@ -75,7 +74,6 @@ internal sealed class CopyCoordinator(LocalContext context, KeeperTracker keeper
 
     public void Settle(IFailoverEffects effects)
     {
-        if (_copies.Count > 0 && _reportedVersion != context.ProtocolVersion) UpdateReports();
         _reports.Settle(effects);
         _positions.Settle(effects);
         if (!context.CanDecide || context.IsDeparting) return;
@@ -102,10 +100,7 @@ internal sealed class CopyCoordinator(LocalContext context, KeeperTracker keeper
 
     private void UpdateReports()
     {
-        _reportedVersion = context.ProtocolVersion;
-        _reports.OnChanged([.. _copies.Values.Select(copy => context.ProtocolVersion >= ProtocolFeatures.CheckedPromotions
-            ? copy.Channel.Status.Report
-            : copy.Channel.Status.Report with { Switchover = SwitchoverFacts.None })]);
+        _reports.OnChanged([.. _copies.Values.Select(static copy => copy.Channel.Status.Report)]);
         _positions.OnChanged([.. _copies.Values.SelectMany(static copy => copy.Channel.Status.Positions)]);
     }
 

@@ -40,7 +40,7 @@ internal sealed class InSyncLoop(NodeId self, RecordWriter writer, CopyChannel c
     /// <summary>The role may have been granted on a report from before a crash, so the keeper's latest one is checked again.</summary>
     private void Promote(CopySet set, PrimaryGrant role, InSyncRecord record, IFailoverEffects effects)
     {
-        if (set.ChecksPromotions && set.CheckLog(self, Status.Report, record) is not null) return;
+        if (set.CheckLog(self, Status.Report, record) is not null) return;
         channel.Send(new CopyOrder.Promote(role.StartNumber, Own.Identity), effects);
     }
 

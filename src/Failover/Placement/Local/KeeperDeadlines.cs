@@ -56,7 +56,7 @@ internal sealed class KeeperDeadlines(LocalContext context, KeeperTracker keeper
         _fromKeeper.Clear();
         _fromMembers.Clear();
         ForgetEnded();
-        if (context.IsLive && context.ProtocolVersion >= ProtocolFeatures.TimeLeft) Report(now, effects);
+        if (context.IsLive) Report(now, effects);
     }
 
     private void ForgetEnded()

@@ -176,7 +176,7 @@ internal sealed class KeeperTracker(LocalContext context, KeeperState initialSta
     public void EndBatch(IFailoverEffects effects)
     {
         (var reports, _batch) = (_batch, null);
-        effects.SubmitTogether(reports ?? [], context.ProtocolVersion);
+        effects.SubmitTogether(reports ?? []);
     }
 
     /// <summary>Handles an operation of this node that was ordered in a regular view.</summary>

@@ -1,5 +1,4 @@
 using Membership.Failover.Lifecycle;
-using Membership.Quorum;
 
 namespace Membership.Failover.Local;
 
@@ -45,7 +44,7 @@ internal sealed class LeaseExpiryCoordinator(LocalContext context, KeeperTracker
         var catalog = context.Table.State.Catalog;
         var neverFrozen = context.OwnResources.Where(static spec => spec.MustNotFreeze).Select(static spec => spec.Name).ToHashSet();
         var ownGraces = context.OwnResources
-            .Where(spec => spec.Grace is not null && AreTimedPoliciesSupported && context.ProtocolVersion >= ProtocolFeatures.ResourceGrace)
+            .Where(spec => spec.Grace is not null && AreTimedPoliciesSupported)
             .ToDictionary(static spec => spec.Name, static spec => spec.Grace.GetValueOrDefault());
         var planner = new LeaseExpiryPlanner(
             catalog, context.Table.State.GetCandidates(), context.Self, context.Grace, neverFrozen, ownGraces);

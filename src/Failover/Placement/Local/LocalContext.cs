@@ -1,6 +1,5 @@
 using Membership.Failover.Table;
 using Membership.Links;
-using Membership.Quorum;
 using Membership.Replication;
 using Membership.Totem;
 
@@ -38,13 +37,10 @@ internal sealed class LocalContext(NodeId self)
     /// <summary>The value of <c>timing.grace</c>.</summary>
     public TimeSpan Grace { get; set; }
 
-    /// <inheritdoc cref="ProtocolFeatures.Observations"/>
-    public bool UsesObservations => ProtocolVersion >= ProtocolFeatures.Observations;
-
     /// <inheritdoc cref="FailoverState.Rank"/>
     public NodeRank Rank { get; set; }
 
-    public RankRule RankRule => new(Table.State, ProtocolVersion);
+    public RankRule RankRule => new(Table.State);
 
     public bool CanDecide => IsLive && !IsSuspended;
 

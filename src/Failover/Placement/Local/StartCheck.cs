@@ -23,7 +23,7 @@ internal sealed class StartCheck(LocalContext context, KeeperTracker keeper, Act
 
     public StartVerdict Judge(in InstanceView instance, LocalGrant grant)
     {
-        if (!context.UsesObservations || grant.Phase != GrantPhase.Starting || grant.ContinuedNumber > 0) return StartVerdict.Start;
+        if (grant.Phase != GrantPhase.Starting || grant.ContinuedNumber > 0) return StartVerdict.Start;
         var key = (instance.Name, grant.StartNumber);
         if (!_waiting.Remove(key, out var staleProbe)) staleProbe = prober.LastNumber;
         var verdict = CheckMounts(instance, staleProbe);

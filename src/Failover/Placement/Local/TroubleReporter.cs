@@ -1,5 +1,3 @@
-using Membership.Quorum;
-
 namespace Membership.Failover.Local;
 
 /// <summary>Reports local resources that are not running normally, and failed ones that could run here again.</summary>
@@ -43,8 +41,7 @@ internal sealed class TroubleReporter(LocalContext context)
         foreach (var name in _unreported)
         {
             if (!_troubles.TryGetValue(name, out var troubled)) continue;
-            effects.Submit(
-                context.ProtocolVersion >= ProtocolFeatures.PackageUpgrades ? troubled : troubled with { AwaitsPackageUpgrade = false });
+            effects.Submit(troubled);
             if (troubled is { Trouble: Trouble.Stuck, SurvivesFencing: false } && FencesOnStopFailure(name))
                 effects.Submit(new Operation.StopFailed(name, troubled.StartNumber));
         }

@@ -1,5 +1,4 @@
 using Membership.Links;
-using Membership.Quorum;
 
 namespace Membership.Failover.Local;
 
@@ -61,7 +60,7 @@ internal sealed class VoteHandover(LocalContext context)
     /// <summary>Announces that this node's vote leaves. Returns true once the members count without it.</summary>
     private bool Announce(IFailoverEffects effects)
     {
-        if (context.ProtocolVersion < ProtocolFeatures.StopOrderAcrossNodes || IsVoteLeaving(context.Self)) return true;
+        if (IsVoteLeaving(context.Self)) return true;
         if (!_hasAnnouncedInView) effects.Submit(new Operation.VoteLeaving());
         _hasAnnouncedInView = true;
         return false;
@@ -84,8 +83,7 @@ internal sealed class VoteHandover(LocalContext context)
         var awaitsWitness = isNeeded && !EndsQuorum && now < witnessDueAt && leaving.Count < state.Members.Count
             && context.Table.Quorum is { WitnessVotes: > 0 } quorum && !quorum.WitnessGrantHolders.Except(leaving).Any();
         if (awaitsWitness) NextDeadline = witnessDueAt;
-        else if (isNeeded != EndsQuorum && context.ProtocolVersion >= ProtocolFeatures.OrderlyStop)
-            effects.Submit(new Operation.QuorumEnding(EndsQuorum = isNeeded));
+        else if (isNeeded != EndsQuorum) effects.Submit(new Operation.QuorumEnding(EndsQuorum = isNeeded));
 
         var isAnnounced = state.Members[context.Self].IsLeaving && state.EndingQuorum.Contains(context.Self) == EndsQuorum;
         MustStay = awaitsWitness || !isAnnounced || (isNeeded && (EndsQuorum ? context.Table.Members : leaving).Any(IsReleasing));

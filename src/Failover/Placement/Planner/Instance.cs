@@ -57,6 +57,12 @@ internal sealed class Instance(int index, string name, ResourceSpec spec)
     /// <summary>This follower, or one that it runs with, has <c>critical: false</c>.</summary>
     public bool FailsAlone => _failsAlone ??= Leader is { } leader && (spec.FailsAlone || leader.FailsAlone);
 
+    /// <summary>The first address of this instance's set, or null if it is in none.</summary>
+    public Instance? SetHead => (spec.IsIndependent ? Leader : this) is { Set.Count: > 0 } head ? head : null;
+
+    /// <summary>True for the members of a set other than its first address.</summary>
+    public bool IsIndependent => spec.IsIndependent && SetHead is not null;
+
     public bool MayRunOn(NodeId node) => _only.Length == 0 || _only.AsSpan().BinarySearch(node) >= 0;
 
     /// <summary>Returns the instance at the head of this one's <c>with</c> chain.</summary>

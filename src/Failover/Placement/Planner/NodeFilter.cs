@@ -127,7 +127,7 @@ internal sealed class NodeFilter(
     /// <summary>A cold copy is also compared with an in-sync copy that is about to start, after its mount or in a restart.</summary>
     private PromotionObstacle? FindWaitForPeer(Instance role, CopySet set, NodeId node)
     {
-        if (!set.ChecksPromotions || set.Primary?.Node == node || set.FindCopy(node)?.Report is not { IsCold: true }) return null;
+        if (set.Primary?.Node == node || set.FindCopy(node)?.Report is not { IsCold: true }) return null;
         var peers = set.Copies.Where(peer => (!peer.IsStarted || peer.IsStopping) && set.GetSyncState(peer) == SyncState.InSync)
             .Select(peer => role.RequiredClones.Find(clone => clone.Name == role.Name)?.FindCopyOn(peer.Node)).OfType<Instance>();
         return peers.Select(placeCopy)
@@ -270,7 +270,7 @@ internal sealed class NodeFilter(
     {
         if (!_isAnyUnhealthy && !group.Exists(static instance => instance.Spec.Probes.Count > 0)) return;
         var probes = group.SelectMany(static instance => instance.Spec.Probes)
-            .Where(text => members[0].LatestProbeReport is null || !ResourceProbe.IsRequired(text))
+            .Where(static text => !ResourceProbe.IsRequired(text))
             .Select(static text => (Text: text, Score: ResourceProbe.ReadScore(text))).ToList();
         var tolerance = probes.Count == 0 ? 0 : probes.Max(static probe => probe.Score.Tolerance);
         var unhealthyWeight = probes.Aggregate(tolerance + 1, static (most, probe) => Math.Max(most, probe.Score.Weight));

@@ -8,8 +8,8 @@ namespace Membership.Failover.Planner;
 /// <param name="FailedProbes">The connectivity probes that fail there.</param>
 internal readonly record struct Candidate(NodeId Node, ObstacleKind? Obstacle, IReadOnlyList<string> FailedProbes)
 {
-    /// <summary>The member's latest list of failed probes, by which required probes are judged. Null in protocol version 5.</summary>
-    public IReadOnlyList<string>? LatestProbeReport { get; init; }
+    /// <summary>The member's latest list of failed probes, by which required probes are judged.</summary>
+    public IReadOnlyList<string> LatestProbeReport { get; init; } = [];
 
     /// <summary>A required probe without a result counts as passing. Set only in a forecast.</summary>
     public bool AssumesProbesPass { get; init; }
@@ -37,12 +37,15 @@ internal readonly record struct Candidate(NodeId Node, ObstacleKind? Obstacle, I
 
     /// <summary>Returns a required probe of the resource that fails on the member, or null.</summary>
     public string? FindFailingProbe(ResourceSpec spec) =>
-        spec.Probes.Count > 0 && LatestProbeReport is { } report ? spec.RequiredProbes.FirstOrDefault(report.Contains) : null;
+        spec.Probes.Count > 0 ? spec.RequiredProbes.FirstOrDefault(LatestProbeReport.Contains) : null;
 
     /// <summary>Returns a required probe of the resource that has no result on the member yet, or null.</summary>
-    public string? FindPendingProbe(ResourceSpec spec) => spec.Probes.Count > 0 && !AssumesProbesPass && LatestProbeReport is { } report
-        ? spec.RequiredProbes.FirstOrDefault(probe => !report.Contains(probe) && !report.Contains(ResourceProbe.FormatPass(probe)))
-        : null;
+    public string? FindPendingProbe(ResourceSpec spec)
+    {
+        if (spec.Probes.Count == 0 || AssumesProbesPass) return null;
+        var report = LatestProbeReport;
+        return spec.RequiredProbes.FirstOrDefault(probe => !report.Contains(probe) && !report.Contains(ResourceProbe.FormatPass(probe)));
+    }
 }
 
 /// <summary>The operator's intent for an instance and a summary of its activity. Placement does not see the evidence behind it.</summary>

@@ -22,19 +22,16 @@ internal sealed class PlacementPlanner(IReadOnlyList<PlacementFacts> facts, Cand
     private readonly CapacityLedger _capacity = new();
     private long _steps;
 
-    private bool CountsWholeLoad { get; init; }
-
     private NodeFilter Filter => field ??= new NodeFilter(facts, members, _wishes, _isBlocked, _capacity, PlaceCopy);
 
     /// <summary>Returns a wish for each instance, and the number of steps that it took.</summary>
     /// <param name="instances">All instances.</param>
     /// <param name="facts">The facts about each instance, in the same order.</param>
     /// <param name="members">The members, in ascending order.</param>
-    /// <param name="countsWholeLoad">Whether an instance counts on its holder until it is placed itself.</param>
     public static (Wish[] Wishes, long Steps) Place(
-        IReadOnlyList<Instance> instances, IReadOnlyList<PlacementFacts> facts, Candidate[] members, bool countsWholeLoad = true)
+        IReadOnlyList<Instance> instances, IReadOnlyList<PlacementFacts> facts, Candidate[] members)
     {
-        var planner = new PlacementPlanner(facts, members) { CountsWholeLoad = countsWholeLoad };
+        var planner = new PlacementPlanner(facts, members);
         foreach (var instance in instances)
         {
             planner.AddToHoldersLoad(instance, 1);
@@ -116,9 +113,10 @@ internal sealed class PlacementPlanner(IReadOnlyList<PlacementFacts> facts, Cand
         AddToHoldersLoad(instance, -1);
     }
 
+    /// <summary>An instance counts on its holder until it is placed itself.</summary>
     private void AddToHoldersLoad(Instance instance, int count)
     {
-        if (CountsWholeLoad && facts[instance.Index].Holder is { } holder && IndexOf(holder) is >= 0 and var member) _load[member] += count;
+        if (facts[instance.Index].Holder is { } holder && IndexOf(holder) is >= 0 and var member) _load[member] += count;
     }
 
     private Wish PlaceHead(Instance head, List<Instance> group)

@@ -21,12 +21,12 @@ internal sealed class CommandHistory
     public SortedSet<NodeId> UnknownFrom { get; } = [];
 
     public static CommandHistory Read(ref StateReader reader) =>
-        Create(RecordedCommand.ReadAll(ref reader), reader.ProtocolVersion >= ProtocolFeatures.MergedCommands ? reader.ReadNodeIds() : []);
+        Create(RecordedCommand.ReadAll(ref reader), reader.ProtocolVersion >= EarlierVersions.MergedCommands ? reader.ReadNodeIds() : []);
 
     public void Write(StateWriter writer)
     {
         RecordedCommand.WriteAll(writer, Commands);
-        if (writer.ProtocolVersion >= ProtocolFeatures.MergedCommands) writer.WriteNodeIds(UnknownFrom);
+        writer.WriteNodeIds(UnknownFrom);
     }
 
     public CommandHistory Copy() => Create(Commands, UnknownFrom);

@@ -2,7 +2,6 @@ using Membership.Failover.Activity;
 using Membership.Failover.Fencing;
 using Membership.Failover.Lifecycle;
 using Membership.Links;
-using Membership.Quorum;
 
 namespace Membership.Failover.Table;
 
@@ -194,10 +193,7 @@ internal readonly struct OperationDispatcher(TableState state)
         foreach (var node in online) Record(new Operation.Standby(node, IsOn: false));
     }
 
-    private void Record(Operation command)
-    {
-        if (Activity.ProtocolVersion >= ProtocolFeatures.MergedCommands) state.History.Record(Activity.Position, command);
-    }
+    private void Record(Operation command) => state.History.Record(Activity.Position, command);
 
     private void ApplyInventory(NodeId sender, Operation.KeeperInventory inventory)
     {

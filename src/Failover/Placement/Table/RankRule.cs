@@ -1,7 +1,6 @@
 using Membership.Failover.Fencing;
 using Membership.Failover.Lifecycle;
 using Membership.Links;
-using Membership.Quorum;
 using Membership.Totem;
 
 namespace Membership.Failover.Table;
@@ -11,7 +10,7 @@ namespace Membership.Failover.Table;
 /// A service is a group that should run, without its non-critical followers. Copies and the addresses of secondaries do not count, because
 /// the idle nodes have them too.
 /// </remarks>
-internal sealed class RankRule(TableState state, uint protocolVersion)
+internal sealed class RankRule(TableState state)
 {
     /// <summary>Returns a member's rank as all members see it, or as it would be if some of its addresses lost their carrier.</summary>
     public NodeRank GetRank(NodeId node, IEnumerable<string>? withoutCarrier = null) => GetRank(
@@ -28,7 +27,7 @@ internal sealed class RankRule(TableState state, uint protocolVersion)
     /// <param name="isInKeeper">Replaces the grants while the table is out of date; otherwise null.</param>
     public NodeRank GetRank(NodeId node, IEnumerable<NotReadyResource> notReady, Func<string, bool>? isInKeeper)
     {
-        if (protocolVersion < ProtocolFeatures.Ranks || state.Catalog.Entries.Count == 0) return NodeRank.None;
+        if (state.Catalog.Entries.Count == 0) return NodeRank.None;
         var faults = notReady.ToLookup(static each => each.Name, static each => each.Cause);
         var services = ListServices();
         var instances = services.SelectMany(static service => service).Where(entry => entry.Instance.MayRunOn(node)).ToList();

@@ -64,8 +64,7 @@ internal sealed class ResourceTable(TableState state, Dictionary<ulong, IReadOnl
     public bool CanAbsentNodesAct => DiskAcknowledgements.CanAbsentNodesAct(Nodes, Quorum);
 
     /// <summary>True if absent nodes could start the resources of a member during its restart lease.</summary>
-    public bool CouldRestartBeIgnored => CanAbsentNodesAct
-        && !(DiskAcknowledgements.DoesPeerNeedProof(Quorum) && Activity.ProtocolVersion >= ProtocolFeatures.MergedLeases);
+    public bool CouldRestartBeIgnored => CanAbsentNodesAct && !DiskAcknowledgements.DoesPeerNeedProof(Quorum);
 
     /// <summary>The nodes whose resources keep running without a daemon.</summary>
     public IReadOnlyDictionary<NodeId, RestartLease> RestartLeases => Nodes.RestartLeases;
@@ -120,7 +119,7 @@ internal sealed class ResourceTable(TableState state, Dictionary<ulong, IReadOnl
         state.EndingQuorum.Clear();
         state.EndingQuorum.UnionWith(from member in members where member.Report.EndsQuorum select member.Node);
         (state.ConnectivityReports, state.HasPendingConnectivity) = (0, false);
-        if (protocolVersion >= ProtocolFeatures.MergedCommands) state.History.BeginView(Nodes);
+        state.History.BeginView(Nodes);
         state.TableHolders = [.. Nodes.AllNodes.Union(Quorum?.NodesQuorateAlone ?? []).Union(state.History.UnknownFrom)];
         foreach (var command in state.History.Merge(otherCommands)) new OperationDispatcher(state).ApplyMerged(command);
         ActivateAgreedConfiguration();
@@ -133,16 +132,7 @@ internal sealed class ResourceTable(TableState state, Dictionary<ulong, IReadOnl
     }
 
     /// <summary>All members call this at the same position, which may be within a view.</summary>
-    public void SetProtocolVersion(uint protocolVersion)
-    {
-        // The earlier state exchange omits the releases, so only the member whose table was adopted would know them.
-        if (Activity.ProtocolVersion < ProtocolFeatures.OrderlyStop && protocolVersion >= ProtocolFeatures.OrderlyStop)
-        {
-            foreach (var instance in Activity.Instances) instance.IsReleasedInView = false;
-        }
-
-        Activity.ProtocolVersion = protocolVersion;
-    }
+    public void SetProtocolVersion(uint protocolVersion) => Activity.ProtocolVersion = protocolVersion;
 
     public void OnEarlierLeasesExpired()
     {

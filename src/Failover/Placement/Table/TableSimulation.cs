@@ -27,7 +27,7 @@ internal sealed class TableSimulation(ResourceTable table, QuorumState quorum)
         NodeId[] lost = [.. State.Members.Keys.Except(members)];
         ReportingMember[] reports = [.. members.Order().Select(CreateReport)];
         var version = State.Activity.ProtocolVersion;
-        var ranks = quorum.NodesQuorateAlone.ToDictionary(static node => node, node => new RankRule(State, version).GetRank(node));
+        var ranks = quorum.NodesQuorateAlone.ToDictionary(static node => node, node => new RankRule(State).GetRank(node));
         var stopped = State.Catalog.Entries.Where(IsStoppedByHand).Select(static entry => (entry.Holder, entry.Record.Trouble)).ToList();
         table.BeginView(new LogPosition(table.Position.Era + 1, 0), reports, earlierLeasesExpired: false, version);
         foreach (var (holder, trouble) in stopped)
@@ -226,8 +226,7 @@ internal sealed class TableSimulation(ResourceTable table, QuorumState quorum)
         return hasChanged;
     }
 
-    private bool IsStoppedByHand(InstanceEntry entry) =>
-        State.Catalog.UsesObservations && entry.Record.Trouble is { Trouble: Trouble.StoppedOnHold };
+    private static bool IsStoppedByHand(InstanceEntry entry) => entry.Record.Trouble is { Trouble: Trouble.StoppedOnHold };
 
     /// <summary>After a release, the keeper treats an instance that was stopped by hand as one that has just ended.</summary>
     private bool NoticeStop(InstanceEntry entry)

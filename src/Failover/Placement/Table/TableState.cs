@@ -93,8 +93,6 @@ internal sealed class TableState(InstanceCatalog catalog, FencingState fencing) 
     /// <summary>See <see cref="Candidate.AssumesProbesPass"/>.</summary>
     public bool AssumesProbesPass { get; set; }
 
-    private bool HasRequiredProbes => Activity.ProtocolVersion >= ProtocolFeatures.RequiredProbes;
-
     private DependencyGraph Graph => new(catalog);
 
     // An instance that keeps running while its daemon restarts has no grant, but waits for no other node.
@@ -117,7 +115,7 @@ internal sealed class TableState(InstanceCatalog catalog, FencingState fencing) 
         [
             .. Members.Select(member => new Candidate(member.Key, FindObstacle(member.Key, member.Value), member.Value.FailedProbes)
             {
-                LatestProbeReport = HasRequiredProbes ? member.Value.ReportedFailedProbes : null,
+                LatestProbeReport = member.Value.ReportedFailedProbes,
                 AssumesProbesPass = AssumesProbesPass,
                 NotReady = member.Value.NotReady,
                 Unhealthy = member.Value.Unhealthy,
@@ -211,7 +209,7 @@ internal sealed class TableState(InstanceCatalog catalog, FencingState fencing) 
 
     private bool IsSuitable(InstanceEntry entry, NodeId node) =>
         entry.Instance.MayRunOn(node) && !entry.HasFailedOn(node) && HasCapacityAndCopies(entry, node)
-        && !(HasRequiredProbes && entry.Spec.RequiredProbes.Any(Members[node].ReportedFailedProbes.Contains));
+        && !entry.Spec.RequiredProbes.Any(Members[node].ReportedFailedProbes.Contains);
 
     /// <summary>Capacity that others use now does not count, because it may be free by the time the instance can start.</summary>
     public bool HasCapacityAndCopies(InstanceEntry entry, NodeId node) =>

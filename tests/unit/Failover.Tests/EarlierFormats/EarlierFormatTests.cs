@@ -10,6 +10,9 @@ public sealed class EarlierFormatTests
 {
     private static readonly NodeId Self = new(1);
 
+    /// <summary>The two counts that version 7 appends to the recorded table of version 4.</summary>
+    private static readonly byte[] EmptyCommandHistory = [0, 0, 0, 0];
+
     [Fact]
     public void Table_is_converted_to_the_recorded_state()
     {
@@ -20,7 +23,7 @@ public sealed class EarlierFormatTests
         {
             IInlineReplicatedTable table = new FailoverNode(Self, []);
             Assert.True(TryRead(table, sample.Bytes, sample.Version, isDurable: true));
-            Assert.Equal(sample.Converted, Serialize(table.Write, ProtocolVersions.V6));
+            Assert.Equal([.. sample.Converted, .. EmptyCommandHistory], Serialize(table.Write));
         });
     }
 
@@ -67,9 +70,9 @@ public sealed class EarlierFormatTests
         return reader.IsComplete;
     }
 
-    private static byte[] Serialize(Action<StateWriter> write, uint version = ProtocolVersions.Newest)
+    private static byte[] Serialize(Action<StateWriter> write)
     {
-        var writer = new StateWriter { ProtocolVersion = version };
+        var writer = new StateWriter { ProtocolVersion = ProtocolVersions.Newest };
         write(writer);
         return writer.ToArray();
     }
