@@ -103,9 +103,9 @@ internal sealed class DaemonCommandServer(
             }
 
             HandleBatch(batch, events);
-            if (command is KeeperCommand.Hello { IsSupported: false } older)
+            if (command is KeeperCommand.Hello hello && !KeeperHandshake.IsSupported(hello.Version))
             {
-                ReportRefusal(older, events);
+                ReportRefusal(hello, events);
                 return;
             }
 
@@ -131,9 +131,10 @@ internal sealed class DaemonCommandServer(
     /// <summary>Gives the reason only once for each run of a daemon, because it reconnects several times a second.</summary>
     private void ReportRefusal(KeeperCommand.Hello hello, ChannelWriter<KeeperEvent> events)
     {
-        const string reason = "the daemon is older than release 0.1.0, and this keeper cannot work with it";
+        const string reason = $"the daemon is older than release {KeeperHandshake.OldestRelease}, and this keeper cannot work with it. "
+            + "Upgrade and restart membershipd";
         if (Interlocked.Exchange(ref _lastRefusedIncarnation, hello.Boot) == hello.Boot) return;
-        log.WriteLine($"node {hello.Node}: {reason}. Run the same release of membershipd and membership-keeper.");
+        log.WriteLine($"node {hello.Node}: {reason}.");
         events.TryWrite(new KeeperEvent.Rejected(reason));
     }
 

@@ -185,14 +185,13 @@ internal sealed class HeldResources
     private void Connect(KeeperCommand.Hello hello, ChannelWriter<KeeperEvent> connection, IReadOnlyList<RunStatus> inventory)
     {
         _daemon.Replace(connection);
-        _daemon.SupportsTimeLeft = hello.SupportsTimeLeft;
         _services.Node.SetNodeName(hello.Node);
         _scans.Reset();
         _services.Log.WriteLine(
             $"node {hello.Node}: daemon connected (incarnation {hello.Boot}, version {hello.Version}); "
             + $"resources held: {string.Join(", ", _driver.Executors.Select(static each => each.Run.Record.Name).DefaultIfEmpty("none"))}");
-        _daemon.Send(KeeperEvent.Inventory.Create(
-            inventory, KeeperVersion.Text, _watchdog.ReliableTimeoutMs, hasRouters: !_services.Routers.IsEmpty));
+        _daemon.Send(new KeeperEvent.Inventory(
+            inventory, KeeperVersion.Text, _watchdog.ReliableTimeoutMs, HasRouters: !_services.Routers.IsEmpty));
         _relay.SendState();
     }
 

@@ -40,7 +40,7 @@ namespace Membership.KeeperContract;
 [JsonDerivedType(typeof(CheckInstall), "check-install")]
 [JsonDerivedType(typeof(InstallKeys), "install-keys")]
 [JsonDerivedType(typeof(Install), "install")]
-public abstract record KeeperCommand
+public abstract partial record KeeperCommand
 {
     private KeeperCommand()
     {
@@ -63,32 +63,8 @@ public abstract record KeeperCommand
     /// </summary>
     /// <param name="Node">The node's name, used in the keeper's log.</param>
     /// <param name="Boot">The daemon's incarnation ID (one run of the daemon), used in the keeper's log.</param>
-    /// <param name="Version">The daemon's version, used in the keeper's log.</param>
-    /// <remarks>Every supported daemon sets the flags up to <c>SupportsClaims</c>. A keeper of release 0.1.0 still reads them.</remarks>
-    public sealed record Hello(
-        string Node,
-        string Boot,
-        string? Version = null,
-        bool SupportsMaintenance = false,
-        bool SupportsAttributes = false,
-        bool SupportsSuspension = false,
-        bool SupportsClaims = false) : KeeperCommand
-    {
-        /// <summary>The daemon is of release 0.1.0 or later. Earlier builds may report the same version, so the flags decide.</summary>
-        [JsonIgnore]
-        public bool IsSupported => SupportsSuspension && SupportsClaims;
-
-        /// <summary>The daemon knows <see cref="KeeperEvent.TimeLeft"/>. Releases up to 0.2.0 would log it as an error.</summary>
-        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
-        public bool SupportsTimeLeft { get; init; }
-
-        /// <summary>Creates the hello of this release.</summary>
-        public static Hello Create(string node, string boot, string version) =>
-            new(node, boot, version, SupportsMaintenance: true, SupportsAttributes: true, SupportsSuspension: true, SupportsClaims: true)
-            {
-                SupportsTimeLeft = true,
-            };
-    }
+    /// <param name="Version">The daemon's version. The keeper refuses it unless <see cref="KeeperHandshake.IsSupported"/>.</param>
+    public sealed partial record Hello(string Node, string Boot, string? Version = null) : KeeperCommand;
 
     /// <summary>Starts a resource, after stopping any earlier run of the same resource.</summary>
     /// <remarks>
@@ -152,8 +128,7 @@ public abstract record KeeperCommand
         string Name, [property: JsonPropertyName("hold")] ulong StartNumber, long? StopTimeoutMs = null) : KeeperCommand;
 
     /// <summary>
-    /// Ends a run without stopping anything, or gives up a stop that fails. The response is <see cref="KeeperEvent.Stopped"/>. Sent only
-    /// to a keeper that reports <see cref="KeeperEvent.Inventory.SupportsClaims"/>.
+    /// Ends a run without stopping anything, or gives up a stop that fails. The response is <see cref="KeeperEvent.Stopped"/>.
     /// </summary>
     public sealed record Abandon(string Name, [property: JsonPropertyName("hold")] ulong StartNumber) : KeeperCommand;
 
@@ -212,8 +187,7 @@ public abstract record KeeperCommand
 
     /// <summary>
     /// Scans for resources that run on this node although the keeper does not hold them, among those added since the last scan. The
-    /// response is <see cref="KeeperEvent.ScanResult"/>. Scans run one after another. A keeper that does not report
-    /// <see cref="KeeperEvent.Inventory.ReportsInactive"/> ignores the command while an earlier scan is running.
+    /// response is <see cref="KeeperEvent.ScanResult"/>. Scans run one after another.
     /// </summary>
     /// <param name="Number">The request ID, which the response repeats.</param>
     public sealed record Scan(ulong Number) : KeeperCommand;

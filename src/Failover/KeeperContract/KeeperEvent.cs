@@ -33,11 +33,15 @@ namespace Membership.KeeperContract;
 [JsonDerivedType(typeof(AttributeRequest), "attribute-request")]
 [JsonDerivedType(typeof(ServersObserved), "servers")]
 [JsonDerivedType(typeof(InstallResult), "install-result")]
-public abstract record KeeperEvent
+public abstract partial record KeeperEvent
 {
     private KeeperEvent()
     {
     }
+
+    /// <summary>Describes this event as an error, for a request that expects another response.</summary>
+    public string DescribeAsError() =>
+        this is Rejected rejected ? $"the keeper rejected the request: {rejected.Reason}" : "the keeper sent an unexpected response";
 
     /// <summary>The response to <see cref="KeeperCommand.Alert"/>.</summary>
     /// <param name="Error">Why the program failed, or null if it exited with code 0.</param>
@@ -54,42 +58,14 @@ public abstract record KeeperEvent
     /// <summary>
     /// The response to hello, sent before any other event. It lists the held resources, and how the last run of each other resource ended.
     /// </summary>
-    /// <param name="Version">The keeper's version, or null for a keeper that predates this field.</param>
+    /// <param name="Version">The keeper's version. The daemon refuses it unless <see cref="KeeperHandshake.IsSupported"/>.</param>
     /// <param name="WatchdogMs">
     /// The time in milliseconds after the last feed at which the armed watchdog resets this host. 0 if there is no watchdog that is
     /// reliable for self-fencing.
     /// </param>
     /// <param name="HasRouters">Whether the keeper has routers from an earlier <see cref="KeeperCommand.SetRouters"/>.</param>
-    /// <remarks>
-    /// Every supported keeper sets the capability flags up to <c>SupportsClaims</c>. A daemon of release 0.1.0 still reads each of them.
-    /// </remarks>
-    public sealed record Inventory(
-        IReadOnlyList<RunStatus> Resources,
-        string? Version = null,
-        long WatchdogMs = 0,
-        bool Fences = false,
-        bool SupportsMaintenance = false,
-        bool ReportsInactive = false,
-        bool ReportsReadiness = false,
-        bool SupportsAttributes = false,
-        bool HasRouters = false,
-        bool SupportsBalancers = false,
-        bool SupportsSuspension = false,
-        bool SupportsClaims = false,
-        bool SupportsCheckChanges = false,
-        bool SupportsTimedPolicies = false) : KeeperEvent
-    {
-        /// <summary>The keeper is of release 0.1.0 or later. Earlier builds may report the same version, so the flags decide.</summary>
-        [JsonIgnore]
-        public bool IsSupported => SupportsSuspension && SupportsClaims;
-
-        /// <summary>Creates the inventory of this release.</summary>
-        public static Inventory Create(IReadOnlyList<RunStatus> resources, string version, long watchdogMs, bool hasRouters) =>
-            new(
-                resources, version, watchdogMs, Fences: true, SupportsMaintenance: true, ReportsInactive: true, ReportsReadiness: true,
-                SupportsAttributes: true, hasRouters, SupportsBalancers: true, SupportsSuspension: true, SupportsClaims: true,
-                SupportsCheckChanges: true, SupportsTimedPolicies: true);
-    }
+    public sealed partial record Inventory(
+        IReadOnlyList<RunStatus> Resources, string? Version = null, long WatchdogMs = 0, bool HasRouters = false) : KeeperEvent;
 
     /// <summary>Reports what a run occupies beyond the claims of its settings. Repeated after <see cref="Inventory"/>.</summary>
     /// <param name="Claims">Each claim as <c>KIND:HASH</c>.</param>
@@ -177,7 +153,7 @@ public abstract record KeeperEvent
         [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
         public bool InDoubt { get; init; }
 
-        /// <summary>How the resource itself has failed. Null if it has not, and from a keeper of release 0.1.0.</summary>
+        /// <summary>How the resource itself has failed. Null if it has not.</summary>
         [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
         public RunFailureKind? Failure { get; init; }
     }
@@ -223,7 +199,7 @@ public abstract record KeeperEvent
 
     /// <summary>
     /// Reports how long the keeper will still wait for a start or a stop whose limit exceeds the configured one. A restart outside the
-    /// cluster counts as a start. Sent only after <see cref="KeeperCommand.Hello.SupportsTimeLeft"/>.
+    /// cluster counts as a start.
     /// </summary>
     public sealed record TimeLeft(string Name, [property: JsonPropertyName("hold")] ulong StartNumber, bool IsStop, uint LeftMs)
         : KeeperEvent;
@@ -270,7 +246,7 @@ public abstract record KeeperEvent
 /// <param name="StartNumber">The ID of the run that this entry describes.</param>
 /// <param name="Reason">The explanation shown to the operator.</param>
 /// <param name="LeaseEnded">True if the resource is no longer held because the lease expired.</param>
-/// <param name="Exclusive">The latest exclusive flag that the keeper received. Null if the keeper is older or never received one.</param>
+/// <param name="Exclusive">The latest exclusive flag that the keeper received. Null if it never received one.</param>
 /// <param name="IsOnHold">Whether the run is on hold (<see cref="KeeperCommand.SetHold"/>).</param>
 /// <param name="Policy">The run's policy, or null if it has none.</param>
 /// <param name="CoveredAtNs">As in <see cref="KeeperEvent.Suspended"/>; null unless the run is suspended.</param>

@@ -51,15 +51,15 @@ public enum NotReadyCause : byte
     [JsonStringEnumMemberName("state-unwritable")]
     StateUnwritable = 12,
 
-    /// <summary>Reported only for a proposed resource, because a member of release 0.1.0 cannot decode it.</summary>
+    /// <summary>Reported only for a proposed resource.</summary>
     [JsonStringEnumMemberName("account-missing")]
     AccountMissing = 13,
 
-    /// <summary>Reported only for a proposed resource, for the same reason. An active one has <see cref="ProgramMissing"/>.</summary>
+    /// <summary>Reported only for a proposed resource. An active one has <see cref="ProgramMissing"/>.</summary>
     [JsonStringEnumMemberName("health-command-missing")]
     HealthCommandMissing = 14,
 
-    /// <summary>Reported only for <see cref="KeeperCommand.AddReadinessTarget.SecretFiles"/>, which older daemons do not send.</summary>
+    /// <summary>Reported only for <see cref="KeeperCommand.AddReadinessTarget.SecretFiles"/>.</summary>
     [JsonStringEnumMemberName("secret-missing")]
     SecretMissing = 15,
 }

@@ -82,7 +82,7 @@ public class CommandBatchTests
         using var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
         await socket.ConnectAsync(new UnixDomainSocketEndPoint(KeeperDirectory.GetSocketPath(keeper.Directory)), timeout.Token);
         await using var stream = new NetworkStream(socket);
-        var hello = KeeperCommand.Hello.Create("n1", "test", "0.1.0");
+        var hello = new KeeperCommand.Hello("n1", "test", KeeperHandshake.OldestRelease);
         await stream.WriteAsync(commands.Prepend(hello).SelectMany(KeeperJson.SerializeLine).ToArray(), timeout.Token);
 
         var lines = new LineReader(stream);

@@ -168,7 +168,7 @@ internal sealed class KeeperHarness : IAsyncDisposable
     public async Task<FakeDaemonConnection> ConnectDaemonAsync()
     {
         var daemon = new FakeDaemonConnection(await KeeperConnection.ConnectAsync(Directory, CancellationToken.None));
-        await daemon.Connection.SendAsync(KeeperCommand.Hello.Create("n1", "test", "0.1.0"), CancellationToken.None);
+        await daemon.Connection.SendAsync(new KeeperCommand.Hello("n1", "test", KeeperHandshake.OldestRelease), CancellationToken.None);
         await daemon.WaitForEventAsync<KeeperEvent.Inventory>();
         return daemon;
     }

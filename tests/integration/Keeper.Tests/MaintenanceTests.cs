@@ -100,7 +100,7 @@ public class MaintenanceTests
         await using var next = await keeper.ConnectDaemonAsync();
 
         var inventory = await next.WaitForEventAsync<KeeperEvent.Inventory>();
-        Assert.True(inventory is { SupportsMaintenance: true, ReportsInactive: true, Resources: [{ IsOnHold: true }] });
+        Assert.True(inventory is { Resources: [{ IsOnHold: true }] });
         await WaitForProblemAsync(next, Trouble.StoppedOnHold);
     }
 

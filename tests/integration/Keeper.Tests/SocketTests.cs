@@ -27,7 +27,7 @@ public class SocketTests
         var responses = new LineReader(stream);
 
         await stream.WriteAsync(Encoding.UTF8.GetBytes(line + "\n"));
-        await stream.WriteAsync(KeeperJson.SerializeLine(KeeperCommand.Hello.Create("n1", "b", "0.1.0")));
+        await stream.WriteAsync(KeeperJson.SerializeLine(new KeeperCommand.Hello("n1", "b", KeeperHandshake.OldestRelease)));
 
         Assert.IsType<KeeperEvent.Rejected>(await NextAsync(responses));
         Assert.IsType<KeeperEvent.Inventory>(await NextAsync(responses));
@@ -46,13 +46,13 @@ public class SocketTests
         for (var attempt = 0; attempt < 2; attempt++)
         {
             await using var older = await KeeperConnection.ConnectAsync(keeper.Directory, limit.Token);
-            await older.SendAsync(new KeeperCommand.Hello("n1", "old", "0.1.0", SupportsMaintenance: true), limit.Token);
+            await older.SendAsync(new KeeperCommand.Hello("n1", "old", "0.2.0"), limit.Token);
             await older.SendAsync(new KeeperCommand.Stop("web", 1), limit.Token);
             responses.AddRange(await older.ReadAsync(limit.Token).ToListAsync(limit.Token));
         }
 
         var reason = Assert.IsType<KeeperEvent.Rejected>(Assert.Single(responses)).Reason;
-        Assert.Contains("older than release 0.1.0", reason, StringComparison.Ordinal);
+        Assert.Contains("older than release 0.3.0", reason, StringComparison.Ordinal);
         await using var next = await keeper.ConnectDaemonAsync();
         Assert.Equal(RunState.Running, Assert.Single((await next.WaitForEventAsync<KeeperEvent.Inventory>()).Resources).State);
     }

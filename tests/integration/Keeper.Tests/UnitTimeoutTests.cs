@@ -78,7 +78,7 @@ public class UnitTimeoutTests
     [Trait("Depth", "daemons")]
     [InlineData(false, "ExecStartPre=/bin/sleep 1000\nTimeoutStartSec=10min", 600)]
     [InlineData(true, "KillSignal=SIGCONT\nTimeoutStopSec=15min", 900)]
-    public async Task Longer_limit_of_a_unit_is_reported_only_to_a_daemon_that_can_read_it(bool isStop, string lines, int seconds)
+    public async Task Longer_limit_of_a_unit_is_reported(bool isStop, string lines, int seconds)
     {
         using var systemd = await PrivateSystemd.StartAsync("db.service", $"[Service]\nExecStart=/bin/sleep 1000\n{lines}\n");
         await using var keeper = await KeeperHarness.StartAsync(wrapperCommand: systemd.WrapperCommand);
@@ -91,15 +91,10 @@ public class UnitTimeoutTests
         }
 
         var report = await daemon.WaitForEventAsync<KeeperEvent.TimeLeft>();
-        await using var older = new FakeDaemonConnection(await KeeperConnection.ConnectAsync(keeper.Directory, CancellationToken.None));
-        await older.Connection.SendAllAsync(
-            [KeeperCommand.Hello.Create("n1", "old", "0.2.0") with { SupportsTimeLeft = false }, new KeeperCommand.Ping()], default);
-        await older.WaitForEventAsync<KeeperEvent.Pong>();
         systemd.Systemctl("kill", "--signal=SIGKILL", "db");
 
         Assert.Equal(isStop, report.IsStop);
         Assert.InRange(report.LeftMs / 1000.0, seconds - 30, seconds);
-        Assert.Empty(older.Events.OfType<KeeperEvent.TimeLeft>());
     }
 
     private static UnitTimeouts Parse(string both) =>

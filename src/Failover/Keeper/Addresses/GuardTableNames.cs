@@ -6,8 +6,8 @@ namespace Membership.Keeper.Addresses;
 /// <param name="keeperId">An ID that distinguishes this keeper from others on the same host.</param>
 internal sealed class GuardTableNames(string keeperId)
 {
-    /// <summary>The table name prefix of the first release, which had tables for each address and appended the address in hex.</summary>
-    private const string LegacyPrefix = "membership_";
+    /// <summary>The prefix of all guard tables. A leftover table for a single address has that address in hex after it.</summary>
+    private const string CommonPrefix = "membership_";
     private const string Prefix = "membership_keeper_";
 
     private readonly string _ownPrefix = $"{Prefix}{keeperId}_";
@@ -22,11 +22,11 @@ internal sealed class GuardTableNames(string keeperId)
     public IEnumerable<byte[][]> BuildCleanupTransactions(IReadOnlyList<ListedTable> all, IReadOnlyList<AddressGuard> held)
     {
         var others = all
-            .Where(found => found.Name.StartsWith(LegacyPrefix, StringComparison.Ordinal) && !held.Any(guard => guard.UsesTable(found)))
+            .Where(found => found.Name.StartsWith(CommonPrefix, StringComparison.Ordinal) && !held.Any(guard => guard.UsesTable(found)))
             .ToList();
         if (others.Count == 0) yield break;
         var addresses = held.SelectMany(static guard => guard.Addresses).Distinct().ToList();
-        var perAddress = addresses.Select(static address => $"{LegacyPrefix}{Convert.ToHexStringLower(address.GetAddressBytes())}")
+        var perAddress = addresses.Select(static address => $"{CommonPrefix}{Convert.ToHexStringLower(address.GetAddressBytes())}")
             .ToHashSet();
         var macs = held.SelectMany(static guard => guard.Macs).ToList();
         var stale = others.Where(found => perAddress.Contains(found.Name) || found.Name.StartsWith(_ownPrefix, StringComparison.Ordinal)

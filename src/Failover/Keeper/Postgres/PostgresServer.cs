@@ -35,7 +35,7 @@ internal sealed class PostgresServer(
     /// <summary>The <see cref="StandbyLimits"/> that are higher than the configuration files gave at the start.</summary>
     public IReadOnlyList<RaisedLimit> RaisedLimits { get; private set; } = [];
 
-    /// <summary>The server reads <see cref="DataDirectory.ManagedFile"/>. One that an earlier release has started does not.</summary>
+    /// <summary>The server reads <see cref="DataDirectory.ManagedFile"/>. An adopted one may have started without it.</summary>
     public bool ReadsManagedFile => !IsRunning
         || data.Files.Read(data.GetPath("postmaster.opts"))?.Contains(DataDirectory.ManagedFile, StringComparison.Ordinal) == true;
 

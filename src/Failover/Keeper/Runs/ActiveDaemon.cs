@@ -14,9 +14,6 @@ internal sealed class ActiveDaemon
 
     public bool IsConnected => _events is not null;
 
-    /// <inheritdoc cref="KeeperCommand.Hello.SupportsTimeLeft"/>
-    public bool SupportsTimeLeft { get; set; }
-
     public bool Uses(ChannelWriter<KeeperEvent> connection) => connection == _events;
 
     /// <summary>Makes the sender of a hello the active daemon, and closes the connection to the previous one.</summary>
@@ -32,7 +29,6 @@ internal sealed class ActiveDaemon
     /// </summary>
     public void Send(KeeperEvent keeperEvent)
     {
-        if (keeperEvent is KeeperEvent.TimeLeft && !SupportsTimeLeft) return;
         if (_events is null || _events.TryWrite(keeperEvent)) return;
         _events.TryComplete();
         _events = null;

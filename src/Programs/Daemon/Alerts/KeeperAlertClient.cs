@@ -25,7 +25,7 @@ internal sealed class KeeperAlertClient(string directory, Action launchKeeper, T
             {
                 KeeperEvent.AlertResult result => result.Error,
                 null => "the keeper closed the connection before the program had finished",
-                _ => "the running keeper is too old to send alerts. Run `systemctl restart membership-keeper`; resources keep running",
+                var other => other.DescribeAsError(),
             };
         }
         catch (ArgumentOutOfRangeException)

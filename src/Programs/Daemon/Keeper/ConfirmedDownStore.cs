@@ -109,9 +109,7 @@ internal sealed class ConfirmedDownStore : IDisposable
     /// <summary>
     /// Writes the confirmations. The count is zeroed first and set last, so a process killed in between leaves an empty list.
     /// </summary>
-    /// <remarks>
-    /// The count is negated if there is a departure. An older daemon then reads no entries, instead of taking it for a confirmation.
-    /// </remarks>
+    /// <remarks>In the format of the page, the count is negated if there is a departure.</remarks>
     private void Write(List<Absence> confirmations)
     {
         _page.Write(0, 0);

@@ -60,8 +60,7 @@ internal sealed class KeeperInstallClient(
             KeeperEvent.InstallResult result => result.Error,
             null => $"the keeper in {keeperDirectory} did not respond within {(int)timeout.TotalSeconds} s. "
                 + "Check that membership-keeper is running and that the disk with the configuration file responds.",
-            _ => "the running keeper is too old to install a configuration. Run `systemctl restart membership-keeper`, or without "
-                + "systemd send the keeper SIGTERM; resources keep running.",
+            var other => $"{other.DescribeAsError()}.",
         };
 
     /// <summary>Returns the first response, or null after the timeout.</summary>
@@ -92,7 +91,7 @@ internal sealed class KeeperInstallClient(
         try
         {
             await using var link = await KeeperConnection.ConnectAsync(keeperDirectory, cancellationToken);
-            // The write blocks if the keeper is frozen. If it fails, an older keeper may still have answered that the line is too long.
+            // The write blocks if the keeper is frozen. If it fails, the keeper may still have rejected the request.
             foreach (var command in commands) await link.SendAsync(command, cancellationToken).AsTask().WaitAsync(cancellationToken);
             return await link.ReadAsync(cancellationToken).FirstOrDefaultAsync(cancellationToken);
         }

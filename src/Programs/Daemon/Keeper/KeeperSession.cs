@@ -121,7 +121,7 @@ internal sealed class KeeperSession(
         await using (link)
         {
             var commands = keeper.Commands.Reset();
-            if (!await link.SendAsync(KeeperCommand.Hello.Create(node, incarnationId, DaemonVersion.Text), cancellationToken)) return false;
+            if (!await link.SendAsync(new KeeperCommand.Hello(node, incarnationId, DaemonVersion.Text), cancellationToken)) return false;
             await using var events = link.ReadAsync(cancellationToken).GetAsyncEnumerator(cancellationToken);
             if (!await ReadDuringHandshakeAsync(events, grace, cancellationToken)) return false;
             if (events.Current is not KeeperEvent.Inventory inventory)
@@ -130,9 +130,10 @@ internal sealed class KeeperSession(
                 return false;
             }
 
-            if (inventory.IsSupported) await ServeAsync(link, inventory, events, commands, cancellationToken);
+            var isSupported = KeeperHandshake.IsSupported(inventory.Version);
+            if (isSupported) await ServeAsync(link, inventory, events, commands, cancellationToken);
             else await RefuseAsync(events, grace, cancellationToken);
-            return inventory.IsSupported;
+            return isSupported;
         }
     }
 
@@ -167,10 +168,10 @@ internal sealed class KeeperSession(
         keeper.Fencing.OnConnected(link.SendAsync);
         List<Task> work =
         [
-            StopDaemonOnFailure(ForwardCommandsAsync(link, commands, clusterState, routers, hooks, balancers, inventory, ended.Token)),
+            StopDaemonOnFailure(ForwardCommandsAsync(link, commands, clusterState, routers, hooks, balancers, ended.Token)),
             StopDaemonOnFailure(balancers.RunAsync(ended.Token)),
         ];
-        await host.InvokeAsync(loop => BeginProbing(loop, inventory, firstProbe), cancellationToken);
+        await host.InvokeAsync(loop => BeginProbing(loop, firstProbe), cancellationToken);
         work.Add(StopDaemonOnFailure(TickScanClientAsync(ended.Token)));
         work.Add(StopDaemonOnFailure(monitor.RunAsync(ended.Token)));
         work.Add(StopDaemonOnFailure(watchdogController.RunAsync(inventory, ended.Token)));
@@ -207,10 +208,10 @@ internal sealed class KeeperSession(
     }
 
     /// <param name="firstProbe">Completed here if there is no probe to wait for.</param>
-    private void BeginProbing(RingLoop loop, KeeperEvent.Inventory inventory, TaskCompletionSource firstProbe)
+    private void BeginProbing(RingLoop loop, TaskCompletionSource firstProbe)
     {
         var scans = keeper.Link.OnConnected();
-        loop.Node.SetKeeperCanSuspend(true, inventory.SupportsTimedPolicies);
+        loop.Node.SetKeeperCanSuspend(true);
         loop.Node.OnKeeperConnected(loop.Now, loop);
         if (scans.IsProbeInFlight) return;
         firstProbe.SetResult();
@@ -273,7 +274,7 @@ internal sealed class KeeperSession(
 
     private async Task ForwardCommandsAsync(
         KeeperConnection link, ChannelReader<KeeperCommand> commands, ClusterStatePublisher? clusterState, RouterPublisher routers,
-        HookPublisher hooks, KeeperBalancerClient balancers, KeeperEvent.Inventory inventory, CancellationToken cancellationToken)
+        HookPublisher hooks, KeeperBalancerClient balancers, CancellationToken cancellationToken)
     {
         try
         {
@@ -283,12 +284,7 @@ internal sealed class KeeperSession(
                 if (commands.TryPeek(out var first) && first is KeeperCommand.Start or KeeperCommand.Stop)
                     await AwaitEndOfInputAsync(cancellationToken);
                 List<KeeperCommand> batch = [];
-                while (commands.TryRead(out var command))
-                {
-                    // The successor of a keeper of release 0.1.0 gets the checks when it connects.
-                    if (command is not KeeperCommand.SetChecks || inventory.SupportsCheckChanges) batch.Add(AddEnvironment(command));
-                }
-
+                while (commands.TryRead(out var command)) batch.Add(AddEnvironment(command));
                 if (clusterState is not null
                     && batch.Exists(static each => each is KeeperCommand.Start or KeeperCommand.Scan or KeeperCommand.OrderCopy))
                     await clusterState.SendIfChangedAsync(cancellationToken);

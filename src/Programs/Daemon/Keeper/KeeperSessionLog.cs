@@ -51,7 +51,7 @@ internal static partial class KeeperSessionLog
     public static partial void WatchdogUnusable(ILogger logger, string node, string reason);
 
     [LoggerMessage(EventId = 5013, Level = LogLevel.Error, Message =
-        "Node {Node}: the running keeper is older than release 0.1.0, and this daemon cannot use it. Run "
+        "Node {Node}: the running keeper is older than release 0.3.0, and this daemon cannot use it. Run "
         + "`systemctl restart membership-keeper`, or without systemd send the keeper SIGTERM. Its resources keep running if it is "
         + "restarted before their lease ends.")]
     public static partial void KeeperTooOld(ILogger logger, string node);

@@ -29,7 +29,7 @@ internal sealed class KeeperOutputClient(string directory, TimeProvider time)
             {
                 KeeperEvent.Output output => new() { Lines = { output.Lines }, Error = output.Error ?? "" },
                 null => new() { Error = "the keeper closed the connection" },
-                _ => new() { Error = "the running keeper is too old" },
+                var other => new() { Error = other.DescribeAsError() },
             };
         }
         catch (Exception error) when (error is SocketException or ArgumentOutOfRangeException or OperationCanceledException)

@@ -61,7 +61,8 @@ internal static class KeeperProblems
 
         if (facts.Keeper is { IsRefused: true })
             yield return new Problem(
-                ProblemKind.KeeperVersion, self, $"The keeper on {self} is older than release 0.1.0, and the daemon cannot use it.",
+                ProblemKind.KeeperVersion, self,
+                $"The keeper on {self} is older than release {KeeperHandshake.OldestRelease}, and the daemon cannot use it.",
                 $"Restart membership-keeper on {self}. Its services keep running if that happens before their lease ends.")
             { SuggestedCommand = RestartCommand, NodeToRunCommandOn = self, IsObservedLocally = true, MergeKey = "" };
         if (facts.Keeper is { IsResponding: true, Version: { } version } && version != DaemonVersion.Text)

@@ -25,7 +25,7 @@ internal sealed class KeeperTrialClient(string directory, NodeConfiguration self
         if (resources.Count == 0) return [];
         var command = new KeeperCommand.TryChecks(CreateTargets(resources, file), (int)limit.TotalMilliseconds);
         var answer = await ExchangeAsync(command, limit + AnswerTime, cancellationToken);
-        var obstacle = answer is null ? "the keeper does not respond" : "the keeper is too old to try it, and must be restarted";
+        var obstacle = answer?.DescribeAsError() ?? "the keeper does not respond";
         return answer is KeeperEvent.Tried tried
             ? [.. tried.Failures.Select(static each => each with { Reason = Printable.Escape(each.Reason, ReasonLengthMax).TrimEnd('.') })]
             : [.. resources.Select(spec => new FailedTrial(spec.Name, obstacle))];

@@ -42,7 +42,7 @@ public sealed class KeeperInstallClientTests : IDisposable
     [Theory]
     [InlineData(10)]
     [InlineData(KeeperDirectory.InstallBytesMax)]
-    public async Task Older_keeper_is_reported_even_if_it_does_not_read_the_whole_request(int sizeBytes)
+    public async Task Rejection_is_reported_even_if_the_keeper_does_not_read_the_whole_request(int sizeBytes)
     {
         Listen();
         var installing = InstallAsync(sizeBytes, TimeProvider.System);
@@ -50,7 +50,7 @@ public sealed class KeeperInstallClientTests : IDisposable
         await using (var keeper = await AcceptAsync())
             await keeper.WriteAsync(KeeperJson.SerializeLine(new KeeperEvent.Rejected("unknown message")));
 
-        Assert.Contains("too old", await installing, StringComparison.Ordinal);
+        Assert.Equal("the keeper rejected the request: unknown message.", await installing);
     }
 
     [Fact]

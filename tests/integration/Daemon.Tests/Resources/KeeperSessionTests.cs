@@ -22,7 +22,7 @@ namespace Membership.Daemon.Tests.Resources;
 /// <summary>Tests the session between a real node, alone in its cluster, and a keeper that the test plays.</summary>
 public sealed class KeeperSessionTests : IDisposable
 {
-    private static readonly KeeperEvent.Inventory Empty = KeeperEvent.Inventory.Create([], "1", watchdogMs: 0, hasRouters: false);
+    private static readonly KeeperEvent.Inventory Empty = new([], KeeperHandshake.OldestRelease);
 
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("membership-session-");
     private readonly CancellationTokenSource _limit = new(InProcessCluster.WaitTimeout);
@@ -36,7 +36,7 @@ public sealed class KeeperSessionTests : IDisposable
     [Fact]
     public Task Resource_is_probed_and_started_and_its_hold_reaches_the_keeper() => PlayAsync(NullLogger.Instance, async keeper =>
     {
-        Assert.True((await keeper.ReceiveAsync<KeeperCommand.Hello>()).SupportsMaintenance);
+        Assert.True(KeeperHandshake.IsSupported((await keeper.ReceiveAsync<KeeperCommand.Hello>()).Version));
         await keeper.SendAsync(Empty);
         var target = await keeper.ReceiveAsync<KeeperCommand.AddScanTarget>();
         Assert.Contains(LocalFacts.NodeNameVariable, target.Settings, StringComparison.Ordinal);
@@ -74,7 +74,7 @@ public sealed class KeeperSessionTests : IDisposable
     public Task Older_keeper_gets_no_command_and_its_successor_is_used() => PlayAsync(NullLogger.Instance, async keeper =>
     {
         await keeper.ReceiveAsync<KeeperCommand.Hello>();
-        await keeper.SendAsync(Empty with { SupportsSuspension = false, SupportsClaims = false });
+        await keeper.SendAsync(Empty with { Version = "0.2.0" });
         await keeper.WaitForStateAsync(static state => state.WithoutKeeper.Count == 1);
         await Eventually.HoldsAsync("the refusal", () => keeper.IsRefused);
 

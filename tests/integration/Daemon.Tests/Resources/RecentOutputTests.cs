@@ -101,8 +101,8 @@ public sealed class RecentOutputTests
 
     [Theory]
     [InlineData(true, "the keeper does not respond")]
-    [InlineData(false, "the running keeper is too old")]
-    public async Task Frozen_or_older_keeper_is_named(bool isFrozen, string error)
+    [InlineData(false, "the keeper rejected the request: unknown message")]
+    public async Task Frozen_or_rejecting_keeper_is_named(bool isFrozen, string error)
     {
         var directory = Directory.CreateTempSubdirectory("membership-output-");
         using var listener = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
