@@ -18,14 +18,8 @@ public sealed record WitnessSessionHello(
     TimeSpan Lease,
     TimeSpan FailureDetectionTime)
 {
-    /// <summary>
-    /// The typical time to detect a silent node. Older daemons do not send it; the default is its share of the failure detection time in
-    /// every timing profile.
-    /// </summary>
-    public TimeSpan LinkDownTimeout { get; init; } = FailureDetectionTime * 3 / 11;
-
-    /// <summary>True if the node's reports include its voting configuration number. Those of older daemons do not.</summary>
-    public bool ReportsVotingNumber { get; init; }
+    /// <summary>The typical time to detect a silent node.</summary>
+    public required TimeSpan LinkDownTimeout { get; init; }
 }
 
 /// <summary>The witness's decision for one session.</summary>
@@ -78,7 +72,7 @@ public sealed record PersistedWitnessGrant(ulong Epoch, RingId Ring, IReadOnlyLi
     public ulong VotingNumber { get; init; }
 
     /// <summary>
-    /// The failure detection time, within which the members of a view detect a failed member; zero in records of an older witness.
+    /// The failure detection time, within which the members of a view detect a failed member; zero if the grant file lacks it.
     /// </summary>
     public TimeSpan FailureDetectionTime { get; init; }
 
@@ -87,7 +81,7 @@ public sealed record PersistedWitnessGrant(ulong Epoch, RingId Ring, IReadOnlyLi
 
     /// <summary>
     /// Identifies the grant history. Each start of the witness begins another one, because its disk may have been lost or rolled back. 0
-    /// before the first grant, and in records of an older witness.
+    /// before the first grant, and if the grant file lacks it.
     /// </summary>
     public ulong HistoryId { get; init; }
 }
@@ -178,14 +172,6 @@ public sealed class WitnessClusterState
     /// </summary>
     public string? OpenSession(Instant now, ulong session, WitnessSessionHello hello)
     {
-        foreach (var (node, other) in _sessions)
-        {
-            if (node == hello.Node || other.Hello.Digest == hello.Digest || (hello.ReportsVotingNumber && other.Hello.ReportsVotingNumber))
-                continue;
-            return $"its configuration ({hello.Digest}) differs from that of node {node} ({other.Hello.Digest}); "
-                + $"make the files identical and restart the node that had the wrong one";
-        }
-
         if (_sessions.Count >= SessionsMax && !_sessions.ContainsKey(hello.Node))
             return $"this cluster has reached the limit of {SessionsMax} sessions";
         if (HasActiveTwin(now, hello))
@@ -362,7 +348,7 @@ public sealed class WitnessClusterState
             var promise = report.WantsPromise && !session.IsAnswered ? Promise(now, new(node, report.Incarnation)) : null;
             session.Verdict = verdict;
             session.IsAnswered = true;
-            var reason = verdict is VoteDecision.Refused ? DescribeRefusal(decision, session, report) : decision.Reason;
+            var reason = verdict is VoteDecision.Refused ? DescribeRefusal(decision, report) : decision.Reason;
             responses.Add(new WitnessSessionResponse(
                 session.Id, session.LastReportNumber, report.Ring, verdict,
                 verdict is VoteDecision.Granted ? _currentGrant!.Epoch : _highestGrantNumber, session.Hello.Lease, hold, reason)
@@ -386,16 +372,13 @@ public sealed class WitnessClusterState
     private ulong? Promise(Instant now, ViewMember requester) =>
         _outstandingGrants.TrueForAll(grant => grant.Members.Contains(requester)) ? _promises.Promise(now, requester) : null;
 
-    private string DescribeRefusal(WitnessDecision decision, Session session, WitnessNodeReport report)
+    private string DescribeRefusal(WitnessDecision decision, WitnessNodeReport report)
     {
         if (_votingNumber == 0 || _upToDateRings.Contains(report.Ring))
             return decision.Ring is null ? decision.Reason : $"the votes were granted to {decision.Reason}";
         var names = WitnessVoteRule.FormatNodes(report.Members.Select(member => member.Node));
-        return session.Hello.ReportsVotingNumber
-            ? $"this partition ({names}) has an outdated configuration; it gets the votes after it has been in contact with a node that "
-              + $"has the newer configuration (number {_votingNumber}), or after `mbr quorum set-expected`"
-            : $"this partition ({names}) runs an older version that does not report its configuration number; it gets the votes after it "
-              + $"has been in contact with a node that has the latest configuration (number {_votingNumber}), or after an upgrade";
+        return $"this partition ({names}) has an outdated configuration; it gets the votes after it has been in contact with a node that "
+            + $"has the newer configuration (number {_votingNumber}), or after `mbr quorum set-expected`";
     }
 
     /// <summary>
@@ -452,7 +435,7 @@ public sealed class WitnessClusterState
     {
         if (!_isInQuietPeriod) return;
         var detectionTime = Longer(_quietPeriod.FailureDetectionTime, hello.FailureDetectionTime);
-        // The settings may have changed, or an older witness recorded too small a margin.
+        // The settings may have changed, or the grant file may have too small a margin.
         _quietPeriod = (Longer(_quietPeriod.Hold, GetVoteWithholdTime(hello with { FailureDetectionTime = detectionTime })), detectionTime);
         _outstandingGrants.Clear();   // this run has granted nothing yet
         if (_currentGrant is { } holder)

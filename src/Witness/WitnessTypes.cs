@@ -63,10 +63,7 @@ public sealed record WitnessNodeReport(
     /// <summary>The highest era of the replicated tables that the node knows; 0 if none.</summary>
     public ulong Era { get; init; }
 
-    /// <summary>
-    /// The highest voting configuration number that the node has persisted. 0 if nothing has ever been changed, or if the daemon is too old
-    /// to report it.
-    /// </summary>
+    /// <summary>The highest voting configuration number that the node has persisted; 0 if nothing has ever been changed.</summary>
     public ulong VotingNumber { get; init; }
 
     /// <summary>True if the node's token is late, and it asks for a promise to extend its lease.</summary>

@@ -281,7 +281,7 @@ public sealed class VirtualWitness
             Hello = new WitnessSessionHello(
                 Host.Id, Host.IncarnationId.ShortId, "same", algorithm, votes, WitnessTieBreaker.None, VirtualWitness.LeaseDuration,
                 SettleTime)
-            { ReportsVotingNumber = true };
+            { LinkDownTimeout = SettleTime * 3 / 11 };
             Lease = new WitnessLease(Hello, voters);
             (Session, WasQuorate, HasNotified, NotifiedResponse, NotifiedVotingNumber) = (null, false, false, default, default);
         }

@@ -114,11 +114,13 @@ internal static class QuorumProblems
         if (facts.Configuration.Quorum.Witness is not { } witness
             || facts.Formatter.DescribeWitnessProblem(quorum, facts.Self.Name) is not { Length: > 0 } trouble)
             yield break;
-        var isDisconnected = !facts.Formatter.IsWitnessConnected;
+        var isRefused = facts.Formatter.IsWitnessRefused;
+        var isDisconnected = !isRefused && !facts.Formatter.IsWitnessConnected;
         yield return new Problem(
             ProblemKind.Witness, witness.Address, $"{char.ToUpperInvariant(trouble[0])}{trouble[1..]}.",
-            isDisconnected
-                ? "Start the witness, or check the network path to it. If it is running, its log says why it rejects this node."
+            isRefused ? "Upgrade the witness and restart it."
+                : isDisconnected ? "Start the witness, or check the network path to it. If it is running, its log says why it rejects "
+                    + "this node."
                 : "Run `mbr quorum status` to see which nodes have the witness's votes.")
         {
             SuggestedCommand = isDisconnected ? "systemctl start membership-witness" : "",

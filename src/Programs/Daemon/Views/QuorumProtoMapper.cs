@@ -93,8 +93,10 @@ internal sealed class QuorumProtoMapper(
     public bool IsWitnessConnected => witness?.Invoke()?.Connected ?? false;
 
     /// <summary>The witness's release, or null if this node is not connected to a witness.</summary>
-    public string? WitnessVersion =>
-        witness?.Invoke() is not { Connected: true } state ? null : state.Version.Length > 0 ? state.Version : "0.2.0 or older";
+    public string? WitnessVersion => witness?.Invoke() is { Connected: true } state ? state.Version : null;
+
+    /// <summary>True if this node refuses the witness because of its release.</summary>
+    public bool IsWitnessRefused => witness?.Invoke()?.Outdated ?? false;
 
     /// <summary>
     /// Explains why the witness would not help this node keep quorum if other nodes failed. Returns an empty string if it would help or if
@@ -106,8 +108,10 @@ internal sealed class QuorumProtoMapper(
         if (configuration.Value.Quorum.Witness is not { } settings || GetWitnessState(settings, state) is not { } witnessState
             || witnessState is { Connected: true, Granted: true })
             return "";
-        var problem = witnessState.Connected ? "grants no votes to this partition" : $"does not respond to {localNode}";
-        var detail = witnessState.Reason.Length > 0 ? $" ({witnessState.Reason.TrimEnd('.')})" : "";
+        var problem = witnessState.Outdated ? $"is older than release 0.3.0, so {localNode} does not use its votes"
+            : witnessState.Connected ? "grants no votes to this partition"
+            : $"does not respond to {localNode}";
+        var detail = witnessState is { Outdated: false, Reason.Length: > 0 } ? $" ({witnessState.Reason.TrimEnd('.')})" : "";
         return $"the witness {witnessState.Address} "
             + $"{problem}{detail}{(state.IsQuorate ? "; the next failure may cost this partition its quorum" : "")}";
     }
@@ -126,24 +130,18 @@ internal sealed class QuorumProtoMapper(
                 + $"the cluster's decisions: upgrade {them}");
         }
 
-        if (state.NodesBlockingUpgrade.Count == 0) return DescribeOutdatedWitness(state);
+        if (state.NodesBlockingUpgrade.Count == 0) return "";
         // The view is not null while nodes are awaited.
         var older = state.NodesBlockingUpgrade.Where(node => state.View!.Members.Any(member => member.Node == node)).ToList();
         var absent = state.NodesBlockingUpgrade.Except(older).ToList();
         List<NodeText> parts = [];
         if (older.Count > 0)
-            parts.Add($"{NodeText.FromNodeList(older)} {(older.Count == 1 ? "runs" : "run")} an older version of the daemon or the keeper: "
+            parts.Add($"{NodeText.FromNodeList(older)} {(older.Count == 1 ? "runs" : "run")} an older version of the daemon: "
                 + $"upgrade {(older.Count == 1 ? "it" : "them")}");
         if (absent.Count > 0) parts.Add($"{NodeText.FromNodeList(absent)} {(absent.Count == 1 ? "has" : "have")} to join the cluster once");
         return Format(
             $"the cluster uses an older protocol version until every node supports the newer one; {NodeText.Join(", and ", parts)}");
     }
-
-    private string DescribeOutdatedWitness(QuorumState state) =>
-        configuration.Value.Quorum.Witness is { } settings && GetWitnessState(settings, state) is { Outdated: true } witnessState
-            ? $"the witness {witnessState.Address} runs an older version: upgrade it; until then, whenever quorum depends on its votes, "
-              + $"exclusive resources wait for every missing node"
-            : "";
 
     private static string FormatMode(QuorumMode mode) => mode switch
     {

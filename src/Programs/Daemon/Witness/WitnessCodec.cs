@@ -58,11 +58,10 @@ internal static class WitnessCodec
                 _ => TieBreakerKind.Lowest,
             },
             [.. hello.TieNodes.Select(node => new NodeId((ushort)node))]);
-        var read = new WitnessSessionHello(
+        return new WitnessSessionHello(
             new NodeId((ushort)hello.Node), hello.Boot, hello.ConfigDigest, ToAlgorithm(hello.Method), hello.Votes, tie,
             Milliseconds(hello.LeaseMs), Milliseconds(hello.SettleMs))
-        { ReportsVotingNumber = hello.SaysTerms };
-        return hello.LinkDownMs == 0 ? read : read with { LinkDownTimeout = Milliseconds(hello.LinkDownMs) };
+        { LinkDownTimeout = Milliseconds(hello.LinkDownMs) };
     }
 
     /// <summary>Converts a hello to its protobuf form.</summary>
@@ -85,7 +84,7 @@ internal static class WitnessCodec
         LeaseMs = (uint)hello.Lease.TotalMilliseconds,
         SettleMs = (uint)hello.FailureDetectionTime.TotalMilliseconds,
         LinkDownMs = (uint)hello.LinkDownTimeout.TotalMilliseconds,
-        SaysTerms = hello.ReportsVotingNumber,
+        SaysTerms = true,
     };
 
     /// <summary>Validates a report from a session's node. Returns null and sets the reason if it is invalid.</summary>
@@ -151,7 +150,7 @@ internal static class WitnessCodec
         HoldMs = response.Verdict is VoteDecision.Granted ? (uint)response.Hold.TotalMilliseconds : 0,
         Era = response.Era,
         Terms = response.VotingNumber,
-        Remembers = true,
+        Remembers = true,   // a daemon of release 0.3.0 reads it
         Version = DaemonVersion.Text,
         OutsidePromiseAgeMs = (uint)Math.Min(response.LastPromiseOutsideRingAge.TotalMilliseconds, uint.MaxValue),
     };

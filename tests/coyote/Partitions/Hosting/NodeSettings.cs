@@ -33,7 +33,7 @@ internal static class NodeSettings
         new(self, incarnation.ShortId, "digest", WitnessAlgorithm.FiftyFiftySplit, 1, WitnessTieBreaker.None,
             Lease: 3 * Token, FailureDetectionTime: Token + Consensus)
         {
-            ReportsVotingNumber = true,
+            LinkDownTimeout = (Token + Consensus) * 3 / 11,
         };
 
     public static NodeStartOptions CreateStartOptions(Topology topology, NodeId self, IncarnationId incarnation, Disk disk, int seed)

@@ -471,7 +471,6 @@ public sealed class ProblemDetectorsTests
     }
 
     [Theory]
-    [InlineData(true, "", "the witness 0.2.0 or older")]
     [InlineData(true, "9.9", "the witness 9.9")]
     [InlineData(true, null, null)]
     [InlineData(false, "", null)]
@@ -483,6 +482,23 @@ public sealed class ProblemDetectorsTests
 
         Assert.Equal(text is null ? [] : ["versions:lab"], problems.Select(static problem => problem.Id));
         Assert.All(problems, problem => Assert.Contains(text ?? "", problem.Text, StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void Refused_witness_is_a_warning_that_asks_for_its_upgrade()
+    {
+        const string yaml =
+            "quorum: { witness: { address: \"10.0.0.9:5403\", algorithm: ffsplit, ca_file: a, certificate_file: b, key_file: c } }\n";
+        var witness = new WitnessState { Address = "10.0.0.9:5403", Outdated = true, Reason = "why" };
+
+        var problems = new ProblemFactsBuilder(2, extraYaml: yaml) { Witness = witness }.DetectProblems();
+
+        var problem = Assert.Single(problems, static problem => problem.Kind == ProblemKind.Witness);
+        Assert.Equal(
+            "The witness 10.0.0.9:5403 is older than release 0.3.0, so n1 does not use its votes; the next failure may cost this "
+            + "partition its quorum.", problem.Text);
+        Assert.Equal(
+            (ProblemLevel.Warning, "Upgrade the witness and restart it.", ""), (problem.Level, problem.NextStep, problem.SuggestedCommand));
     }
 
     [Theory]

@@ -54,22 +54,4 @@ public sealed class StatusResponseBuilderTests
 
         Assert.Equal((state, trouble), (status.State, status.WitnessTrouble));
     }
-
-    [Fact]
-    public async Task Outdated_witness_is_reported_as_needing_an_upgrade()
-    {
-        await using var node = await TelemetryTestNode.StartAsync(
-            "quorum: { witness: { address: \"127.0.0.9:5403\", algorithm: ffsplit, ca_file: a, certificate_file: b, key_file: c } }\n",
-            nodes: 2);
-        var quorumState =
-            (await node.Host.QueryAsync(static ring => ring.Node.Quorum, CancellationToken.None)) with { NodesBlockingUpgrade = [] };
-        string DescribeUpgrade(bool isOlder) =>
-            new QuorumProtoMapper(node.Identity.Configuration, new ViewProtoMapper(node.Identity.Configuration), () =>
-                new Proto.WitnessState { Address = "127.0.0.9:5403", Outdated = isOlder })
-                .DescribePendingUpgrade(quorumState);
-
-        Assert.Equal("", DescribeUpgrade(isOlder: false));
-        Assert.StartsWith(
-            "the witness 127.0.0.9:5403 runs an older version: upgrade it", DescribeUpgrade(isOlder: true), StringComparison.Ordinal);
-    }
 }

@@ -25,6 +25,8 @@ internal sealed class ScriptedWitness : WitnessService.WitnessServiceBase, IAsyn
 
     public ulong VotingNumber { get; set; }
 
+    public string Version { get; set; } = "0.3.0";
+
     public int Port => new Uri(_server!.Addresses.Single()).Port; // set by StartAsync
 
     /// <summary>
@@ -85,6 +87,7 @@ internal sealed class ScriptedWitness : WitnessService.WitnessServiceBase, IAsyn
                     HoldMs = lease * 2,
                     Reason = "as the test says",
                     Terms = VotingNumber,
+                    Version = Version,
                 });
             }
         }

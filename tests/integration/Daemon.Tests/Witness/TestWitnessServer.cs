@@ -106,6 +106,8 @@ internal sealed class TestWitnessServer : IAsyncDisposable
         Votes = 1,
         LeaseMs = 120_000,   // neither the startup wait nor a session ends during a test
         SettleMs = 50,
+        LinkDownMs = 14,
+        SaysTerms = true,
     };
 
     public static WitnessReport CreateReport(ulong number, uint node = 1) => new()

@@ -180,7 +180,7 @@ public class WitnessClusterTests
     public void Replacement_witness_continues_above_the_grant_epoch_encoded_in_the_voting_number()
     {
         var cluster = new WitnessClusterState(InstantAtSeconds(0), null);
-        Assert.Null(cluster.OpenSession(InstantAtSeconds(20), 1, HelloWithVotingNumber(11)));
+        Assert.Null(cluster.OpenSession(InstantAtSeconds(20), 1, Hello(11)));
 
         Assert.Equal(
             41UL,
@@ -277,25 +277,12 @@ public class WitnessClusterTests
     }
 
     [Fact]
-    public void Node_with_a_different_configuration_is_rejected_while_others_have_sessions()
-    {
-        var cluster = CreateWithGrant(11);
-
-        var refusal = cluster.OpenSession(InstantAtSeconds(20), 2, Hello(21) with { Digest = "other" });
-
-        Assert.Contains("node 1", refusal, StringComparison.Ordinal);
-    }
-
-    [Fact]
-    public void Only_nodes_that_report_a_voting_number_may_connect_with_differing_configurations()
+    public void Nodes_may_connect_with_differing_configurations()
     {
         var cluster = new WitnessClusterState(InstantAtSeconds(0), null);
 
-        Assert.Null(cluster.OpenSession(InstantAtSeconds(20), 1, HelloWithVotingNumber(11)));
-        Assert.Null(cluster.OpenSession(InstantAtSeconds(20), 2, HelloWithVotingNumber(21) with { Digest = "other" }));
-        // An older daemon, whose configuration matches only that of node 1.
-        Assert.NotNull(cluster.OpenSession(InstantAtSeconds(20), 3, Hello(31)));
-        Assert.NotNull(cluster.OpenSession(InstantAtSeconds(20), 4, Hello(41) with { Digest = "other" }));
+        Assert.Null(cluster.OpenSession(InstantAtSeconds(20), 1, Hello(11)));
+        Assert.Null(cluster.OpenSession(InstantAtSeconds(20), 2, Hello(21) with { Digest = "other" }));
     }
 
     [Fact]
@@ -332,7 +319,7 @@ public class WitnessClusterTests
         CreateWithChangedVoting(out var record);
         Assert.Equal(5UL, record?.VotingNumber);
         var cluster = new WitnessClusterState(InstantAtSeconds(0), record);
-        Assert.Null(cluster.OpenSession(InstantAtSeconds(20), 2, HelloWithVotingNumber(21)));
+        Assert.Null(cluster.OpenSession(InstantAtSeconds(20), 2, Hello(21)));
 
         Assert.Equal(VoteDecision.Refused, RequestWithVotingNumber(cluster, 20, 2, 1, 12, votingNumber: 4, 21).Verdict);
         Assert.Equal(VoteDecision.Granted, RequestWithVotingNumber(cluster, 21, 2, 2, 16, votingNumber: 5, 21, 11).Verdict);
@@ -342,8 +329,8 @@ public class WitnessClusterTests
     public void Witness_without_saved_state_learns_the_voting_number_from_reports_before_granting()
     {
         var cluster = new WitnessClusterState(InstantAtSeconds(0), null);
-        Assert.Null(cluster.OpenSession(InstantAtSeconds(1), 1, HelloWithVotingNumber(11)));
-        Assert.Null(cluster.OpenSession(InstantAtSeconds(1), 2, HelloWithVotingNumber(21)));
+        Assert.Null(cluster.OpenSession(InstantAtSeconds(1), 1, Hello(11)));
+        Assert.Null(cluster.OpenSession(InstantAtSeconds(1), 2, Hello(21)));
         Assert.Null(
             cluster.RecordNodeReport(InstantAtSeconds(1), 1, 1, CreateReport(11, CreateRingId(8, 11), 2, 11) with { VotingNumber = 5 }, 0));
         cluster.Evaluate(InstantAtSeconds(1), out var record);
@@ -355,27 +342,9 @@ public class WitnessClusterTests
         // The saved record names no grant holder, so after another restart the witness must again wait for unknown earlier grants to
         // expire.
         var restarted = new WitnessClusterState(InstantAtSeconds(0), record);
-        Assert.Null(restarted.OpenSession(InstantAtSeconds(HoldSeconds - 1), 1, HelloWithVotingNumber(11)));
+        Assert.Null(restarted.OpenSession(InstantAtSeconds(HoldSeconds - 1), 1, Hello(11)));
         Assert.Equal(VoteDecision.Wait, RequestWithVotingNumber(restarted, HoldSeconds - 1, 1, 1, 8, votingNumber: 5, 11).Verdict);
         Assert.Equal(VoteDecision.Granted, Assert.Single(restarted.Evaluate(InstantAtSeconds(HoldSeconds), out _)).Verdict);
-    }
-
-    [Fact]
-    public void After_a_voting_change_an_older_daemon_gets_the_votes_only_with_an_up_to_date_member()
-    {
-        var cluster = new WitnessClusterState(InstantAtSeconds(0), null);
-        Join(cluster, 20, session: 1, 11);
-        Assert.Null(cluster.OpenSession(InstantAtSeconds(20), 2, HelloWithVotingNumber(21)));
-        Assert.Equal(VoteDecision.Granted, RequestVotes(cluster, 20, 1, 1, 8, 11).Verdict);
-
-        Assert.Equal(VoteDecision.Granted, RequestWithVotingNumber(cluster, 21, 2, 1, 12, votingNumber: 5, 21, 11).Verdict);
-        Assert.Equal(VoteDecision.Granted, RequestVotes(cluster, 21, 1, 2, 12, 11, 21).Verdict);
-        cluster.ReleaseGrants(InstantAtSeconds(22), 2);
-        cluster.CloseSession(2);
-
-        var alone = RequestVotes(cluster, 40, 1, 3, 16, 11);
-        Assert.Equal(VoteDecision.Refused, alone.Verdict);
-        Assert.Contains("older version", alone.Reason, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -390,18 +359,18 @@ public class WitnessClusterTests
     public void Witness_waits_for_the_longer_lease_and_detection_time_after_a_node_shortens_them()
     {
         var cluster = new WitnessClusterState(InstantAtSeconds(0), null);
-        var slow = HelloWithVotingNumber(11) with { Lease = TimeSpan.FromSeconds(60), FailureDetectionTime = TimeSpan.FromSeconds(10) };
+        var slow = Hello(11) with { Lease = TimeSpan.FromSeconds(60), FailureDetectionTime = TimeSpan.FromSeconds(10) };
         Assert.Null(cluster.OpenSession(InstantAtSeconds(100), 1, slow));
         Assert.Equal(TimeSpan.FromSeconds(60), RequestWithVotingNumber(cluster, 100, 1, 1, 8, votingNumber: 0, 11).Lease);
 
         // The node requests a shorter lease from now on. The longer lease that it was granted earlier still applies.
-        Assert.Null(cluster.OpenSession(InstantAtSeconds(101), 2, HelloWithVotingNumber(11)));
+        Assert.Null(cluster.OpenSession(InstantAtSeconds(101), 2, Hello(11)));
         var response = RequestWithVotingNumber(cluster, 101, 2, 1, 8, votingNumber: 0, 11);
         Assert.Equal(
             (TimeSpan.FromSeconds(LeaseSeconds), ClockDrift.AddMargin(TimeSpan.FromSeconds(LeaseSeconds + 10))),
             (response.Lease, response.Hold));
         cluster.CloseSession(2);
-        Assert.Null(cluster.OpenSession(InstantAtSeconds(102), 3, HelloWithVotingNumber(21)));
+        Assert.Null(cluster.OpenSession(InstantAtSeconds(102), 3, Hello(21)));
 
         Assert.Equal(VoteDecision.Wait, RequestWithVotingNumber(cluster, 102, 3, 1, 12, votingNumber: 0, 21).Verdict);
         Assert.Equal(VoteDecision.Wait, RequestWithVotingNumber(cluster, 100 + (70 * 1.2) - 0.1, 3, 2, 12, votingNumber: 0, 21).Verdict);
@@ -412,7 +381,7 @@ public class WitnessClusterTests
     public void Longer_lease_is_persisted_before_it_is_granted()
     {
         var cluster = CreateWithChangedVoting(out var record);
-        Assert.Null(cluster.OpenSession(InstantAtSeconds(21), 3, HelloWithVotingNumber(11) with { Lease = TimeSpan.FromSeconds(60) }));
+        Assert.Null(cluster.OpenSession(InstantAtSeconds(21), 3, Hello(11) with { Lease = TimeSpan.FromSeconds(60) }));
         Assert.Null(cluster.RecordNodeReport(
             InstantAtSeconds(21), 3, 1, CreateReport(11, CreateRingId(8, 11), 2, 11) with { VotingNumber = 5 }, 0));
 
@@ -434,7 +403,7 @@ public class WitnessClusterTests
             int[] members = node.Member < 30 ? [11, 21] : [31, 41];
             Assert.Null(cluster.OpenSession(
                 InstantAtSeconds(20), node.Session,
-                node.Member == 21 ? HelloWithVotingNumber(21) with { TieBreaker = highest } : HelloWithVotingNumber(node.Member)));
+                node.Member == 21 ? Hello(21) with { TieBreaker = highest } : Hello(node.Member)));
             Assert.Null(cluster.RecordNodeReport(
                 InstantAtSeconds(20), node.Session, 1,
                 CreateReport(node.Member, CreateRingId(8, members), 4, members) with { VotingNumber = node.Terms }, 0));
@@ -469,10 +438,8 @@ public class WitnessClusterTests
 
     private static WitnessSessionHello Hello(int member) => new(
         new NodeId((ushort)(member / 10)), (ulong)member, "same", WitnessAlgorithm.FiftyFiftySplit, 1, WitnessTieBreaker.Lowest,
-        TimeSpan.FromSeconds(LeaseSeconds), SettleTime);
-
-    /// <summary>Creates the hello message of a daemon that reports its voting configuration number.</summary>
-    private static WitnessSessionHello HelloWithVotingNumber(int member) => Hello(member) with { ReportsVotingNumber = true };
+        TimeSpan.FromSeconds(LeaseSeconds), SettleTime)
+    { LinkDownTimeout = LinkDownTime };
 
     /// <summary>
     /// Creates a cluster in which node 1 alone has held the votes since second 20 and has moved to voting configuration 5, which node 2
@@ -481,8 +448,8 @@ public class WitnessClusterTests
     private static WitnessClusterState CreateWithChangedVoting(out PersistedWitnessGrant? record)
     {
         var cluster = new WitnessClusterState(InstantAtSeconds(0), null);
-        Assert.Null(cluster.OpenSession(InstantAtSeconds(20), 1, HelloWithVotingNumber(11)));
-        Assert.Null(cluster.OpenSession(InstantAtSeconds(20), 2, HelloWithVotingNumber(21)));
+        Assert.Null(cluster.OpenSession(InstantAtSeconds(20), 1, Hello(11)));
+        Assert.Null(cluster.OpenSession(InstantAtSeconds(20), 2, Hello(21)));
         Assert.Null(cluster.RecordNodeReport(
             InstantAtSeconds(20), 1, 1, CreateReport(11, CreateRingId(8, 11), 2, 11) with { VotingNumber = 5 }, 0));
         var response = Assert.Single(cluster.Evaluate(InstantAtSeconds(20), out record));

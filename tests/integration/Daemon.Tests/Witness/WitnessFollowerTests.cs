@@ -28,6 +28,25 @@ public sealed class WitnessFollowerTests
         Assert.DoesNotContain(false, node.GrantHistory.SkipWhile(granted => !granted));
     }
 
+    [Fact]
+    public async Task Older_witness_is_refused_until_it_is_upgraded()
+    {
+        await using var node = new WitnessClientTestNode();
+        await using var witness = await node.StartWitnessAsync();
+        witness.Version = "";
+        node.Start(node.CreateConfiguration(witness));
+
+        Assert.True((await witness.NextMatchingRequestAsync(request => request.Hello is not null)).Hello.SaysTerms);
+        await Eventually.HoldsAsync("the refusal", () => node.Follower.GetState() is { Outdated: true, Connected: false, Granted: false });
+        await witness.NextMatchingRequestAsync(request => request.Hello is not null);
+        Assert.Contains("upgrade it", node.Follower.GetState()?.Reason, StringComparison.Ordinal);
+        Assert.DoesNotContain(true, node.GrantHistory);
+
+        witness.Version = "0.3.0";
+        await Eventually.HoldsAsync("a grant", () => node.GrantHistory.LastOrDefault());
+        Assert.True(node.Follower.GetState() is { Outdated: false, Version: "0.3.0" });
+    }
+
     /// <summary>Covers the case in which the loop that should renew or expire the grant hangs.</summary>
     [Fact]
     public async Task Ring_thread_expires_a_grant_that_is_not_renewed()

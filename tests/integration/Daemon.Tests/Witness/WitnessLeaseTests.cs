@@ -15,11 +15,13 @@ namespace Membership.Daemon.Tests.Witness;
 public class WitnessLeaseTests
 {
     private const double LeaseSeconds = 6;
-    private readonly WitnessLease _lease = new(
-        new WitnessSessionHello(
-            new NodeId(1), 11, "same", WitnessAlgorithm.FiftyFiftySplit, 1, WitnessTieBreaker.Lowest, TimeSpan.FromSeconds(LeaseSeconds),
-            SettleTime),
-        new Dictionary<ushort, ulong> { [1] = 1, [2] = 1 });
+
+    private static readonly WitnessSessionHello Hello = new(
+        new NodeId(1), 11, "same", WitnessAlgorithm.FiftyFiftySplit, 1, WitnessTieBreaker.Lowest, TimeSpan.FromSeconds(LeaseSeconds),
+        SettleTime)
+    { LinkDownTimeout = LinkDownTime };
+
+    private readonly WitnessLease _lease = new(Hello, new Dictionary<ushort, ulong> { [1] = 1, [2] = 1 });
 
     [Fact]
     public void Grant_is_valid_for_one_lease_from_the_time_the_report_was_sent()
@@ -32,6 +34,21 @@ public class WitnessLeaseTests
         Assert.False(_lease.DropGrantIfExpired(InstantAtSeconds(15.9)));
         Assert.True(_lease.DropGrantIfExpired(InstantAtSeconds(16)));
         Assert.Null(_lease.CurrentResponse);
+    }
+
+    [Fact]
+    public void Answer_of_an_older_witness_ends_the_session_and_counts_for_nothing()
+    {
+        _lease.RequestPromise(InstantAtSeconds(9));
+        StartSession(at: 10);
+        var response = CreateResponse(1, 4, WitnessVerdict.Granted);
+        (response.Version, response.Remembers, response.Terms, response.PromiseTerms) = ("", true, 7, 7);
+
+        Assert.Equal(WitnessLease.OlderWitnessReason, _lease.OnResponse(InstantAtSeconds(10.1), response));
+
+        Assert.Null(_lease.CurrentResponse);
+        Assert.Null(_lease.LatestPromise);
+        Assert.Equal((false, 0UL, 0UL), (_lease.IsConnected, _lease.HighestGrantEpoch, _lease.VotingConfigurationNumber));
     }
 
     [Fact]
@@ -128,12 +145,7 @@ public class WitnessLeaseTests
 
         Assert.NotNull(report);
         Assert.Equal((2UL, 2), (report.TotalVotes, report.Members.Count));
-        Assert.NotNull(
-            WitnessCodec.FromProto(
-                report,
-                new WitnessSessionHello(
-                    new NodeId(1), 11, "same", WitnessAlgorithm.FiftyFiftySplit, 1, WitnessTieBreaker.Lowest,
-                    TimeSpan.FromSeconds(LeaseSeconds), SettleTime), out _));
+        Assert.NotNull(WitnessCodec.FromProto(report, Hello, out _));
     }
 
     [Fact]
@@ -169,9 +181,7 @@ public class WitnessLeaseTests
         _lease.OnResponse(InstantAtSeconds(10.1), CreateResponse(1, 4, WitnessVerdict.Granted));
 
         _lease.UpdateSettings(
-            new WitnessSessionHello(
-                new NodeId(1), 11, "other", WitnessAlgorithm.FiftyFiftySplit, 1, WitnessTieBreaker.Lowest,
-                TimeSpan.FromSeconds(LeaseSeconds / 2), SettleTime),
+            Hello with { Digest = "other", Lease = TimeSpan.FromSeconds(LeaseSeconds / 2) },
             new Dictionary<ushort, ulong> { [1] = 2, [2] = 1 });
 
         Assert.Equal(TimeSpan.FromSeconds(5), _lease.GetRemainingTime(InstantAtSeconds(11)));
@@ -200,6 +210,7 @@ public class WitnessLeaseTests
         LeaseMs = (uint)(LeaseSeconds * 1000),
         HoldMs = (uint)((LeaseSeconds + SettleTime.TotalSeconds) * 1200),
         Reason = "because",
+        Version = "0.3.0",
     };
 
     private static ViewObservation CreateObservation(ulong sequence, params int[] members) =>

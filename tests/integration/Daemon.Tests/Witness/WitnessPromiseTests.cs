@@ -143,7 +143,8 @@ public sealed class WitnessPromiseTests
 
     private static WitnessSessionHello CreateHello(int member) => new(
         new NodeId((ushort)(member / 10)), (ulong)member, "same", WitnessAlgorithm.FiftyFiftySplit, 1, WitnessTieBreaker.Lowest,
-        TimeSpan.FromSeconds(6), SettleTime);
+        TimeSpan.FromSeconds(6), SettleTime)
+    { LinkDownTimeout = LinkDownTime };
 
     private static WitnessNodeReport CreatePairReport(int member) => CreateReport(member, CreateRingId(4, First, Second), 2, First, Second);
 

@@ -154,6 +154,30 @@ public sealed class WitnessServerTests
         Assert.DoesNotContain('\u001b', refusal.Status.Detail);
     }
 
+    [Fact]
+    public async Task Daemon_that_does_not_report_its_voting_number_is_rejected()
+    {
+        await using var witness = await StartAsync();
+        var hello = CreateHello();
+        hello.SaysTerms = false;
+        using var session = OpenSession(witness, "n1", hello);
+
+        var refusal = await ReadUntilErrorAsync(session);
+
+        Assert.Equal(StatusCode.FailedPrecondition, refusal.StatusCode);
+        Assert.Contains("its daemon is older than release 0.3.0; upgrade it", refusal.Status.Detail, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Answer_has_the_fields_by_which_daemons_trust_the_witness()
+    {
+        await using var witness = await StartAsync();
+        using var session = OpenSession(witness, "n1", CreateHello());
+        await session.RequestStream.WriteAsync(new WitnessRequest { Report = CreateReport(1) });
+
+        Assert.True(await NextResponseAsync(session) is { Remembers: true, Version.Length: > 0 });
+    }
+
     public static TheoryData<Action<WitnessReport>> BadReports =>
     [
         report => report.Number = 0,

@@ -166,7 +166,7 @@ internal sealed partial class WitnessSimulation
         return new WitnessSessionHello(
             node.Id, node.Incarnation, $"{lease}", _algorithm, 1, WitnessTieBreaker.Lowest, lease,
             TimeSpan.FromSeconds(SettleSeconds))
-        { ReportsVotingNumber = true };
+        { LinkDownTimeout = TimeSpan.FromSeconds(SettleSeconds) * 3 / 11 };
     }
 
     /// <summary>Changes the lease setting of a running node. The node keeps its current grant and starts a new session.</summary>

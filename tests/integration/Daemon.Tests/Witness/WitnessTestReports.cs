@@ -10,6 +10,8 @@ internal static class WitnessTestReports
 {
     public static readonly TimeSpan SettleTime = TimeSpan.FromSeconds(2);
 
+    public static readonly TimeSpan LinkDownTime = SettleTime * 3 / 11;
+
     public static readonly TimeSpan ReportTimeout = TimeSpan.FromSeconds(0.25);
 
     public static Instant InstantAtSeconds(double seconds) => new((long)(seconds * 1e9));

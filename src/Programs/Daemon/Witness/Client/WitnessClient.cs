@@ -55,7 +55,7 @@ internal sealed class WitnessClient(
     private string _disconnectReason = "no session yet";
     private string _loggedVerdict = "";
     private bool? _heuristicsPassed;
-    private Snapshot _snapshot = new(false, null, "no session yet", default, false, "", default);
+    private Snapshot _snapshot = new(false, null, "no session yet", default, "", default);
 
     /// <summary>Returns the witness's status as this node sees it. Callable from any thread.</summary>
     public WitnessState GetState()
@@ -73,7 +73,7 @@ internal sealed class WitnessClient(
             Epoch = seen.Response?.Epoch ?? 0,
             LeaseMs = Math.Max(0, (long)remaining.TotalMilliseconds),
             Reason = seen.Reason,
-            Outdated = seen.IsWitnessOutdated,
+            Outdated = !seen.IsConnected && seen.Reason == WitnessLease.OlderWitnessReason,
             Version = seen.IsConnected ? seen.WitnessVersion : "",
             VotesInMs = seen.IsConnected && remaining <= TimeSpan.Zero
                 ? Math.Max(0, (long)(seen.VotesBy - SuspendAwareClock.Now).TotalMilliseconds)
@@ -125,9 +125,9 @@ internal sealed class WitnessClient(
     {
         if (from != _session) return; // the session was abandoned
         var wasConnected = _lease.IsConnected;
-        if (_lease.OnResponse(SuspendAwareClock.Now, response) is { } violation)
+        if (_lease.OnResponse(SuspendAwareClock.Now, response) is { } reason)
         {
-            OnSessionEnded(from, $"protocol violation by the witness: {violation}");
+            OnSessionEnded(from, reason);
             return;
         }
 
@@ -257,8 +257,8 @@ internal sealed class WitnessClient(
         Volatile.Write(
             ref _snapshot,
             new Snapshot(
-                _lease.IsConnected, _lease.CurrentResponse, reason, now + _lease.GetRemainingTime(now),
-                _lease is { IsConnected: true, IsWitnessOutdated: true }, _lease.WitnessVersion, now + _lease.GetTimeToVote(now)));
+                _lease.IsConnected, _lease.CurrentResponse, reason, now + _lease.GetRemainingTime(now), _lease.WitnessVersion,
+                now + _lease.GetTimeToVote(now)));
         // Also after each renewal, because the ring thread expires the grant itself.
         if (_publishedResponse != (_lease.CurrentResponse, _lease.ExpiresAt))
         {
@@ -396,8 +396,7 @@ internal sealed class WitnessClient(
     };
 
     private sealed record Snapshot(
-        bool IsConnected, WitnessResponse? Response, string Reason, Instant Until, bool IsWitnessOutdated, string WitnessVersion,
-        Instant VotesBy);
+        bool IsConnected, WitnessResponse? Response, string Reason, Instant Until, string WitnessVersion, Instant VotesBy);
 
     [SuppressMessage(
         "Design", "CA1001", Justification = "Without a timer there is nothing to free, and late answers may still look at the token.")]

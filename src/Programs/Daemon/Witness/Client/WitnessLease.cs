@@ -16,14 +16,11 @@ namespace Membership.Daemon.Witness.Client;
 /// </remarks>
 internal sealed class WitnessLease(WitnessSessionHello hello, IReadOnlyDictionary<ushort, ulong> configuredVotes)
 {
+    /// <summary>The reason for ending the session with a witness that does not state its release.</summary>
+    public const string OlderWitnessReason = "the witness is older than release 0.3.0, so this node does not use its votes; upgrade it";
+
     /// <summary>The maximum number of unanswered reports to remember. A response to an older report is invalid.</summary>
     private const int UnansweredReportsMax = 32;
-
-    /// <summary>
-    /// An older witness does not report its hold time. It withholds the votes for the lease times this factor, plus the failure detection
-    /// time.
-    /// </summary>
-    private const double LegacyWitnessHoldFactor = 1.01;
 
     /// <summary>With this many unanswered reports, none is sent only to ask for a promise.</summary>
     private const int UnansweredPromiseRequestsMax = 8;
@@ -61,12 +58,7 @@ internal sealed class WitnessLease(WitnessSessionHello hello, IReadOnlyDictionar
     /// <summary>The time at which a grant in <see cref="CurrentResponse"/> expires unless it is renewed.</summary>
     public Instant ExpiresAt => _expiresAt;
 
-    /// <summary>
-    /// True if the witness runs an older version, which does not report whether a partition without this node has had its votes.
-    /// </summary>
-    public bool IsWitnessOutdated { get; private set; }
-
-    /// <summary>The release in the witness's latest response. Empty for 0.2.0 and older.</summary>
+    /// <summary>The release in the witness's latest response.</summary>
     public string WitnessVersion { get; private set; } = "";
 
     /// <summary>True if the witness has responded in the current session.</summary>
@@ -182,19 +174,20 @@ internal sealed class WitnessLease(WitnessSessionHello hello, IReadOnlyDictionar
         return report;
     }
 
-    /// <summary>Handles a response from the witness. Returns null, or a protocol violation that ends the session.</summary>
+    /// <summary>Handles a response from the witness. Returns null, or the reason for ending the session.</summary>
     public string? OnResponse(Instant now, V1.WitnessAnswer response)
     {
+        if (response.Version.Length == 0) return OlderWitnessReason;
         if (!_unansweredReports.TryGetValue(response.Number, out var report) || WitnessCodec.ConvertRing(response.Ring) != report.Ring)
-            return $"response to report {response.Number}, which was never sent";
-        if (response.Verdict is < WitnessVerdict.Granted or > WitnessVerdict.Wait) return $"unknown verdict {(int)response.Verdict}";
+            return $"protocol violation by the witness: response to report {response.Number}, which was never sent";
+        if (response.Verdict is < WitnessVerdict.Granted or > WitnessVerdict.Wait)
+            return $"protocol violation by the witness: unknown verdict {(int)response.Verdict}";
         // Keep this report, because the witness may respond to it again.
         foreach (var older in _unansweredReports.Keys.TakeWhile(number => number < response.Number).ToArray())
             _unansweredReports.Remove(older);
         IsConnected = true;
         _lastResponseAt = now;
         VotingConfigurationNumber = Math.Max(VotingConfigurationNumber, response.Terms);
-        IsWitnessOutdated = !response.Remembers;
         WitnessVersion = Text.Printable.Escape(response.Version, 40);
         if (response.HasPromiseTerms && report.PromiseStamp is { } stamp) LatestPromise = (stamp, response.PromiseTerms);
         if (report.Ring != Ring) return null; // the view has changed since the report
@@ -229,10 +222,7 @@ internal sealed class WitnessLease(WitnessSessionHello hello, IReadOnlyDictionar
     /// </summary>
     private TimeSpan SafeLeaseDuration(V1.WitnessAnswer response)
     {
-        var hold = response.HoldMs > 0
-            ? TimeSpan.FromMilliseconds((double)response.HoldMs)
-            : (_hello.Lease * LegacyWitnessHoldFactor) + _hello.FailureDetectionTime;
-        var safe = ClockDrift.RemoveMargin(hold) - _hello.FailureDetectionTime;
+        var safe = ClockDrift.RemoveMargin(TimeSpan.FromMilliseconds((double)response.HoldMs)) - _hello.FailureDetectionTime;
         return safe < _hello.Lease ? safe : _hello.Lease;
     }
 

@@ -89,7 +89,6 @@ internal static class WitnessSetup
             witness.Votes, tie, ComputeLeaseDuration(witness.Timeout, detectionTime), detectionTime)
         {
             LinkDownTimeout = configuration.Timing.LinkDownTimeout,
-            ReportsVotingNumber = true,
         };
     }
 }

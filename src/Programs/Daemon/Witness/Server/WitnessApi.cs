@@ -70,6 +70,11 @@ internal sealed class WitnessApi(WitnessServerConfiguration configuration, Witne
             throw Reject(context, StatusCode.PermissionDenied, "WITNESS_WRONG_CERTIFICATE", certificateError);
         if (configuration.GetRejectionReason(message.Cluster, hello.Algorithm) is { } notServedError)
             throw Reject(context, StatusCode.PermissionDenied, "WITNESS_NOT_SERVED", notServedError);
+        // Without the number, the witness could give its votes to a partition whose voting configuration has been replaced.
+        if (!message.SaysTerms)
+            throw Reject(
+                context, StatusCode.FailedPrecondition, "WITNESS_OLDER_DAEMON",
+                $"node {message.NodeName} of cluster {message.Cluster} was rejected: its daemon is older than release 0.3.0; upgrade it");
         return new WitnessSession(loop.NextSessionId(), message.Cluster, message.NodeName, hello);
     }
 

@@ -27,8 +27,8 @@ internal sealed class WitnessGrantStore : IDisposable
 
     /// <summary>
     /// The format of a grant file: epoch, ring, hold time (ms), members, era, highest configuration number, failure detection time (ms),
-    /// for each node the latest grant to a ring without it, and the history id. Files from older witnesses end before the era, after the
-    /// era, before the per-node list, or after it.
+    /// for each node the latest grant to a ring without it, and the history id. A file may also end before the era, after the era,
+    /// before the per-node list, or after it.
     /// </summary>
     public static readonly StateFileFormat<PersistedWitnessGrant> GrantFileFormat = new("MBRWITN1", Encode, Decode);
 

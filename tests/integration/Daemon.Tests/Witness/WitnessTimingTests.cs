@@ -12,24 +12,19 @@ using WireAnswer = Membership.V1.WitnessAnswer;
 namespace Membership.Daemon.Tests.Witness;
 
 /// <summary>
-/// Tests mixed versions of daemon and witness with the timing profile lan. Checks how long a surviving node waits, and that two partitions
-/// never hold the votes at once despite 20 % clock drift.
+/// Tests daemon and witness with the timing profile lan. Checks how long a surviving node waits, and that two partitions never hold the
+/// votes at once despite 20 % clock drift.
 /// </summary>
-/// <remarks>
-/// An older daemon does not report its link_down and treats a grant as valid for the full lease. An older witness does not report its hold
-/// time (how long it reserves a grant), which is 1.01 x lease + failure detection time.
-/// </remarks>
-public class WitnessMixedVersionTests
+public class WitnessTimingTests
 {
     private const double LeaseSeconds = 10;
     private const double SettleSeconds = 2.2;
     private const double ClockFactor = 1.2;
 
     [Theory]
-    [InlineData(0u, 0.3)]
     [InlineData(600u, 0.3)]
     [InlineData(100u, 0.05)]
-    public void Witness_waits_half_of_link_down_for_a_dead_node_whether_or_not_daemons_report_it(uint linkDown, double wait)
+    public void Witness_waits_half_of_link_down_for_a_dead_node(uint linkDown, double wait)
     {
         var cluster = new WitnessClusterState(InstantAtSeconds(0), null);
         foreach (var member in new[] { 11, 21 })
@@ -51,16 +46,11 @@ public class WitnessMixedVersionTests
     }
 
     [Theory]
-    [InlineData(false, false)]
-    [InlineData(true, false)]
-    [InlineData(false, true)]
-    public void Witness_reserves_a_grant_longer_than_the_node_uses_it_in_every_version_mix(bool isDaemonOld, bool isWitnessOld)
+    [InlineData(14.64)]
+    [InlineData(12.3)]
+    public void Node_uses_a_grant_for_less_time_than_the_witness_reserves_it(double hold)
     {
-        var hold = isWitnessOld
-            ? (LeaseSeconds * 1.01) + SettleSeconds
-            : WitnessClusterState.GetVoteWithholdTime(DecodedHello(11, 0)).TotalSeconds;
-
-        var validSeconds = isDaemonOld ? LeaseSeconds : GrantValiditySeconds(isWitnessOld ? 0 : (uint)(hold * 1000));
+        var validSeconds = GrantValiditySeconds((uint)(hold * 1000));
 
         Assert.True(
             (validSeconds + SettleSeconds) * ClockFactor <= hold + 0.001,
@@ -69,12 +59,16 @@ public class WitnessMixedVersionTests
     }
 
     [Fact]
-    public void Grant_saved_by_an_older_witness_also_gets_the_clock_drift_margin()
+    public void Witness_reserves_a_grant_long_enough_for_the_full_lease() => Assert.Equal(
+        LeaseSeconds, GrantValiditySeconds((uint)WitnessClusterState.GetVoteWithholdTime(Hello(11)).TotalMilliseconds), precision: 2);
+
+    [Fact]
+    public void Grant_saved_without_the_clock_drift_margin_gets_it()
     {
         var record = new PersistedWitnessGrant(
             7, CreateRingId(4, 11), CreateViewMembers(11), TimeSpan.FromSeconds((LeaseSeconds * 1.01) + SettleSeconds));
         var cluster = new WitnessClusterState(InstantAtSeconds(0), record);
-        Assert.Null(cluster.OpenSession(InstantAtSeconds(5), 2, DecodedHello(21, 0)));
+        Assert.Null(cluster.OpenSession(InstantAtSeconds(5), 2, Hello(21)));
         Assert.Null(cluster.RecordNodeReport(InstantAtSeconds(5), 2, 1, CreateReport(21, CreateRingId(8, 21), 2, 21), 0));
 
         cluster.Evaluate(InstantAtSeconds(5), out _);
@@ -82,9 +76,7 @@ public class WitnessMixedVersionTests
         Assert.Equal(InstantAtSeconds(14.64), cluster.NextDeadline); // lease plus failure detection time, plus 20 %
     }
 
-    /// <summary>
-    /// Returns a node's hello message as the witness decodes it. A <paramref name="linkDown"/> of 0 simulates an older daemon.
-    /// </summary>
+    /// <summary>Returns a node's hello message as the witness decodes it.</summary>
     private static WitnessSessionHello DecodedHello(int member, uint linkDown)
     {
         var wire = WitnessCodec.ToProto(Hello(member), "web", "n1");
@@ -94,11 +86,10 @@ public class WitnessMixedVersionTests
 
     private static WitnessSessionHello Hello(int member) => new(
         new NodeId((ushort)(member / 10)), (ulong)member, "0123456789abcdef", WitnessAlgorithm.FiftyFiftySplit, 1, WitnessTieBreaker.Lowest,
-        TimeSpan.FromSeconds(LeaseSeconds), TimeSpan.FromSeconds(SettleSeconds));
+        TimeSpan.FromSeconds(LeaseSeconds), TimeSpan.FromSeconds(SettleSeconds))
+    { LinkDownTimeout = TimeSpan.FromSeconds(0.6) };
 
-    /// <summary>
-    /// Returns the number of seconds for which a node treats a grant as valid. A <paramref name="hold"/> of 0 simulates an older witness.
-    /// </summary>
+    /// <summary>Returns the number of seconds for which a node treats a grant as valid.</summary>
     private static double GrantValiditySeconds(uint hold)
     {
         var lease = new WitnessLease(Hello(11), new Dictionary<ushort, ulong> { [1] = 1, [2] = 1 });
@@ -114,6 +105,7 @@ public class WitnessMixedVersionTests
             Epoch = 3,
             LeaseMs = (uint)(LeaseSeconds * 1000),
             HoldMs = hold,
+            Version = "0.3.0",
         }));
         return lease.GetRemainingTime(InstantAtSeconds(100)).TotalSeconds;
     }
