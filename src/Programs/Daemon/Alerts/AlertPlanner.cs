@@ -175,17 +175,14 @@ internal sealed class AlertPlanner(AlertSender self, IAlertEffects effects)
         return events;
     }
 
-    /// <summary>The daemon that has run longest declares. During an upgrade, it may not know the episodes that begin with events.</summary>
+    /// <summary>The daemon that has run longest declares.</summary>
     private List<AlertEvent> Declare(AlertInputs inputs)
     {
         var (events, moves) = (_incidents.EndForgotten(inputs), _incidents.TakeMovesSinceStart(inputs));
-        if (IsFirst(static report => report.HasEventEpisodes)) events.AddRange(_incidents.DeclareRecoveries(inputs.Clock));
-        if (IsFirst(static _ => true)) events.AddRange([.. _incidents.DeclareProblems(inputs.Clock), .. moves]);
+        if (AlertSender.Order([self, .. _peers.Keys])[0] == self)
+            events.AddRange([.. _incidents.DeclareRecoveries(inputs.Clock), .. _incidents.DeclareProblems(inputs.Clock), .. moves]);
         _hasNews |= events.Count > 0;
         return events;
-
-        bool IsFirst(Func<AlertReport, bool> counts) =>
-            AlertSender.Order([self, .. from peer in _peers where counts(peer.Value.Report) select peer.Key])[0] == self;
     }
 
     private void Advance(AlertOutbox outbox, TimeSpan now, List<AlertEvent> events, List<AlertEvent> allOpen)

@@ -85,6 +85,7 @@ internal sealed class IncidentTracker
     }
 
     /// <summary>Returns this node's knowledge, for the other members.</summary>
+    /// <remarks>A member of release 0.3.0 reads <see cref="AlertReport.HasEventEpisodes"/>.</remarks>
     public AlertReport CreateReport() => new() { Episodes = { _problems.All }, EventEpisodes = { _events.All }, HasEventEpisodes = true };
 
     /// <summary>Returns the episodes whose end, and the placements whose change, the next daemon may have to report.</summary>

@@ -105,9 +105,8 @@ internal sealed class ProblemEpisodes
     public List<AlertEvent> Merge(IEnumerable<ProblemEpisode> declared)
     {
         List<AlertEvent> events = [];
-        foreach (var given in declared.Where(static each => Incident.IsDate(each.BeganUnixMs) && Incident.IsDate(each.EndedUnixMs)))
+        foreach (var episode in declared.Where(static each => Incident.IsDate(each.BeganUnixMs) && Incident.IsDate(each.EndedUnixMs)))
         {
-            var episode = given.Incident.Length > 0 ? given : new ProblemEpisode(given) { Incident = Incident.OfProblem(given.Problem) };
             var key = (episode.Problem, episode.BeganUnixMs);
             var known = _episodes.GetValueOrDefault(key);
             if (known is { EndedUnixMs: not 0 } || (episode.EndedUnixMs == 0 && known?.Level >= episode.Level)) continue;
