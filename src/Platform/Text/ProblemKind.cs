@@ -4,7 +4,8 @@ namespace Membership.Text;
 
 /// <summary>
 /// A kind of problem, and the table of all kinds. The daemon reports them, and <c>mbr explain</c> and docs/reference/problems.md explain
-/// them. Operators, alerts and scripts depend on the names, so a name must never change.
+/// them. Operators, alerts and scripts depend on the names, so a name must never change or be reused.
+/// The name <c>packet-filter</c> is retired.
 /// </summary>
 /// <param name="Name">The public name: one or more lower-case words joined by hyphens.</param>
 /// <param name="Levels">The possible severity levels, with the default first.</param>
@@ -364,18 +365,13 @@ public sealed record ProblemKind(string Name, IReadOnlyList<ProblemSeverity> Lev
         "Read that node's journal. If systemd does not recover, reset or fence the node.");
 
     public static readonly ProblemKind ContainerStopsEarly = Define("container-stops-early", [Note],
-        "A podman container runs in `machine.slice`, because release 0.2.0 started it or its `arguments` say so. A reboot stops it "
+        "A podman container runs in `machine.slice`, because it was adopted there or its `arguments` say so. A reboot stops it "
         + "without regard to the cluster's order and timeout.",
         "Restart or move the resource, or put its node in standby before a reboot.");
 
     public static readonly ProblemKind KeeperVersion = Define("keeper-version", [Note],
-        "The keeper and the daemon on a node have different versions. A keeper older than release 0.1.0 is refused.",
+        "The keeper and the daemon on a node have different versions. A keeper older than release 0.3.0 is refused.",
         "Run `systemctl restart membership-keeper` on that node. Services keep running; under a refused keeper, until their lease ends.");
-
-    public static readonly ProblemKind NftToolMissing = Define("packet-filter", [Warning],
-        "nft is missing on {0}",
-        "A node runs an older version that needs `nft` for virtual IPs, and `nft` is not installed.",
-        "Upgrade that node.");
 
     public static readonly ProblemKind LinkDown = Define("link-down", [Warning],
         "link {0}[ ({1})] is down",
@@ -437,8 +433,9 @@ public sealed record ProblemKind(string Name, IReadOnlyList<ProblemSeverity> Lev
 
     public static readonly ProblemKind Witness = Define("witness", [Warning],
         "the witness gives no vote",
-        "The [witness](../recipes/two-node.md) does not respond to a node, or does not grant its votes to this partition.",
-        "Run `systemctl start membership-witness` on the witness host, or check the network path to it.");
+        "The [witness](../recipes/two-node.md) does not respond to a node, or does not grant its votes to this partition. A witness "
+        + "older than release 0.3.0 is refused.",
+        "Run `systemctl start membership-witness` on the witness host, or check the network path to it. Upgrade a refused witness.");
 
     public static readonly ProblemKind DiskFull = Define("disk-full", [Warning],
         "the disk of {0} is full",
@@ -539,8 +536,8 @@ public sealed record ProblemKind(string Name, IReadOnlyList<ProblemSeverity> Lev
     public static readonly ProblemKind UpgradeIncomplete = Define("upgrade", [Note, Warning],
         "a node is too old for the cluster",
         "The cluster cannot switch to a newer protocol version until all nodes are [upgraded](releases.md#protocol-versions). This "
-        + "is a warning if a node is [too old to participate](releases.md#if-an-older-daemon-meets-this-release). A wait for a "
-        + "keeper or for an absent node is listed only after ten seconds.",
+        + "is a warning if a node is [too old to participate](releases.md#if-an-older-daemon-meets-this-release). A wait for an "
+        + "absent node is listed only after ten seconds.",
         "Upgrade the listed nodes, and restart both the daemon and the keeper on them.");
 
     public static readonly ProblemKind MixedVersions = Define("versions", [Note],
