@@ -86,7 +86,7 @@ public sealed class CheckpointNode
     {
         var message = CheckpointMessage.Decode(payload, out var ring);
         if (message is null) MalformedCount++;
-        if (message is null || ring != _regularView?.Id.Ring || Quorum.ProtocolVersion < ProtocolFeatures.Checkpoints) return;
+        if (message is null || ring != _regularView?.Id.Ring) return;
         _hasNews = true;
         _view ??= new CheckpointView(_self, _regularView, _copy, _effects);
         if (message is CheckpointMessage.Request request && sender == _self.Node)
@@ -143,11 +143,5 @@ public sealed class CheckpointNode
 
     private bool IsDiskLate(Instant now) => _copy.WritingSince is { } since && now - since >= Patience;
 
-    private CheckpointWait? FindClusterWait() => Quorum switch
-    {
-        { IsQuorate: false } => new CheckpointWait(CheckpointWaitReason.Quorum, []),
-        { ProtocolVersion: < ProtocolFeatures.Checkpoints } =>
-            new CheckpointWait(CheckpointWaitReason.Upgrade, [.. Quorum.NodesBlockingUpgrade]),
-        _ => null,
-    };
+    private CheckpointWait? FindClusterWait() => Quorum.IsQuorate ? null : new CheckpointWait(CheckpointWaitReason.Quorum, []);
 }

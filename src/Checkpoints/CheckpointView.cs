@@ -114,7 +114,7 @@ internal sealed class CheckpointView(ViewMember self, View view, CheckpointCopy 
             return;
         }
 
-        ReportStored(now, table, quorum);
+        ReportStored(now, table);
         if (Evidence.Donor == self.Node) ProposeVoters(table, quorum);
         if (_awaitedDisks is not { } awaited || (IsServing && IsDurable(awaited.Step, quorum)))
             _awaitedDisks = IsServing && IsDurable(table.Header.Step, quorum) ? null : (table.Header.Step, now);
@@ -171,12 +171,11 @@ internal sealed class CheckpointView(ViewMember self, View view, CheckpointCopy 
         copy.Table = table.WithHeader(table.Header with { Step = table.Header.Step + 1, Grant = _latestGrant });
     }
 
-    private void ReportStored(Instant now, CheckpointTable table, QuorumState quorum)
+    private void ReportStored(Instant now, CheckpointTable table)
     {
         if (copy.OnDisk?.Table.Header is not { } stored || stored.Era != table.Header.Era) return;
         Evidence.StoredSteps[self.Node] = stored.Step;
-        var mayUseDatagrams = quorum.ProtocolVersion >= ProtocolFeatures.DirectConfirmations;
-        if (view.Members.Count > 1) _reporter.Report(now, stored.Step, urgentStep: mayUseDatagrams ? _votersChangedAt : ulong.MaxValue);
+        if (view.Members.Count > 1) _reporter.Report(now, stored.Step, urgentStep: _votersChangedAt);
     }
 
     /// <summary>

@@ -7,7 +7,6 @@ public enum CheckpointWaitReason
 {
     ViewChange,
     Quorum,
-    Upgrade,
     TooManyRequests,
     SerialLink,
 

@@ -58,8 +58,7 @@ internal sealed class PendingCheckpointRequests
             if (!(view.IsServing || isUnused) || _undeliveredCount >= UndeliveredMax) return;
             next.MayHaveEffect |= next.Request.IsChange;
             _sent.Enqueue(_unsent.Dequeue());
-            var identifies = quorum.ProtocolVersion >= ProtocolFeatures.RememberedCreations;
-            Send(view, next.Number, identifies ? next.Request.IdentifyCreation() : next.Request);
+            Send(view, next.Number, next.Request.IdentifyCreation());
         }
     }
 

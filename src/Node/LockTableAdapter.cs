@@ -64,8 +64,7 @@ internal sealed class LockTableAdapter : TableAdapter, ILockEffects
     /// <summary>The notice precedes this node's state report, so a joining node has it before it has the table.</summary>
     public override void OnView(Instant now, View view, QuorumState quorum, Instant lastToken)
     {
-        if (_recovery.IsActive && !view.IsTransitional && quorum.ProtocolVersion >= ProtocolFeatures.RecoveryNotices)
-            Router.SubmitLockRecoveryNotice();
+        if (_recovery.IsActive && !view.IsTransitional) Router.SubmitLockRecoveryNotice();
         base.OnView(now, view, quorum, lastToken);
     }
 

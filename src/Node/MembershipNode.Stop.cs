@@ -36,8 +36,7 @@ public sealed partial class MembershipNode
     /// <summary>Asks the daemons of all members to stop. Returns false if a member may be too old to understand that.</summary>
     public bool StopCluster(Instant now, INodeEffects effects)
     {
-        if (Quorum is not { ProtocolVersion: >= ProtocolFeatures.OrderlyStop, OutdatedMembers.Count: 0, RefusedMembers.Count: 0 })
-            return false;
+        if (Quorum is not { OutdatedMembers.Count: 0, RefusedMembers.Count: 0 }) return false;
         BeginInput(now, effects);
         _eraOfClusterStop = Resources.Position.Era;
         _wiring.SubmitClusterStop();

@@ -273,10 +273,8 @@ public sealed partial class MembershipNode : IDisposable
         bool expectsAnswers = false)
     {
         _wiring.BeginInput(now, effects);
-        var isTraced = traceParent is not null && Quorum.ProtocolVersion >= ProtocolFeatures.TracedMessages
-            && TraceParent.IsValid(traceParent);
-        var isQuestion = expectsAnswers && Quorum.ProtocolVersion >= ProtocolFeatures.Questions;
-        return _groups.Send(slot, payload, level, _wiring, isTraced ? traceParent : null, isQuestion);
+        var isTraced = traceParent is not null && TraceParent.IsValid(traceParent);
+        return _groups.Send(slot, payload, level, _wiring, isTraced ? traceParent : null, expectsAnswers);
     }
 
     /// <summary>
@@ -402,8 +400,7 @@ public sealed partial class MembershipNode : IDisposable
     /// that is still unsent. Nodes that join later need the report to be sent again.
     /// </summary>
     /// <returns>
-    /// False if the report cannot be sent now, because the ring is forming or a member that predates protocol versions would mistake it for
-    /// a client message.
+    /// False if the report cannot be sent now, because the ring is forming or an outdated member might mistake it for a client message.
     /// </returns>
     public bool Report(Instant now, ReadOnlySpan<byte> payload, INodeEffects effects)
     {
@@ -418,12 +415,11 @@ public sealed partial class MembershipNode : IDisposable
     }
 
     /// <summary>Broadcasts a message to every member's <see cref="INodeObserver.HostMessageReceived"/>. It is not sent again.</summary>
-    /// <returns>False while the ring is forming, and while an older member would mistake the message for that of a client.</returns>
+    /// <returns>False while the ring is forming, and while an outdated member might mistake the message for that of a client.</returns>
     public bool SendToHosts(Instant now, ReadOnlySpan<byte> payload, INodeEffects effects)
     {
         if (_totem.State != TotemState.Operational) return false;
         if (_quorum.State is not { IsSynchronizing: false, OutdatedMembers.Count: 0, RefusedMembers.Count: 0 }) return false;
-        if (_quorum.State.ProtocolVersion < ProtocolFeatures.HostMessages) return false;
         BeginInput(now, effects);
         _wiring.SubmitHostMessage(payload);
         EndInput();

@@ -21,7 +21,7 @@ public sealed record MemberConfigurationFile(NodeId Node, VoterSet File, string 
 /// Voter sets that are pending, or that wait for new nodes to join. Those nodes must be admitted to the ring.
 /// </param>
 /// <param name="Files">
-/// The members' files, in ascending node order. A member without an entry runs an older version that does not report its file.
+/// The members' files, in ascending node order. A member that has just joined has none until the state exchange ends.
 /// </param>
 /// <param name="WaitExplanation">
 /// A sentence that explains why the files have not taken effect; empty if all files match the active configuration.

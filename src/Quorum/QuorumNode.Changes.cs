@@ -427,7 +427,7 @@ public sealed partial class QuorumNode
         var next = Record.Voting with { Votes = [.. others.OrderBy(changed => changed.Node)] };
 
         // The witness's present grant would keep this view quorate, but no later view would get one.
-        if (next.ProtocolVersion >= ProtocolFeatures.LastVote && ActiveOptions.Voters.All(each => next.GetEffectiveVotes(each) == 0))
+        if (ActiveOptions.Voters.All(each => next.GetEffectiveVotes(each) == 0))
             return (null, $"the cluster would lose quorum: node {node} has the last vote, and at least one node needs a vote");
         return DescribeQuorumLoss(next) is { } reason ? (null, reason) : (next, null);
     }
@@ -449,8 +449,7 @@ public sealed partial class QuorumNode
             if (IsPresent(voter.Node)) present += Record.Voting.GetAssignedVotes(voter);
         }
 
-        if (!_isPrimary && witness > 0 && present > 0 && expected == present && _grantHolders.Count == 0
-            && ActiveProtocolVersion >= ProtocolFeatures.OverrideWithoutWitness)
+        if (!_isPrimary && witness > 0 && present > 0 && expected == present && _grantHolders.Count == 0)
             return (OutvoteWitness(present, witness), null);
         if (expected < present + witness || expected <= witness)
         {

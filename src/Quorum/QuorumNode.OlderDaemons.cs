@@ -13,7 +13,7 @@ namespace Membership.Quorum;
 /// once a member reports a supported version as committed, or once every member has announced that it is converting. In the second case
 /// the first primary view raises the version in the record. Otherwise no member can complete the state exchange: none gains quorum, those
 /// that had it keep their resources, and nothing is decided or written. The older release can then be reinstalled on this node.
-/// The conversion takes no new configuration number. Release 0.1.0 converts to version 4, so no new cluster forms with its nodes.
+/// The conversion takes no new configuration number. Release 0.3.0 converts to version 5, so no new cluster forms with its nodes.
 /// </para>
 /// <para>
 /// Once the cluster has committed a supported version, an older daemon is an outdated member. It gives up quorum when it receives that
@@ -32,7 +32,7 @@ public sealed partial class QuorumNode
     /// </summary>
     public bool IsWithholdingReport { get; private set; }
 
-    /// <summary>True if no member of the current view predates protocol versions.</summary>
+    /// <summary>True if every member of the current view has announced a protocol version.</summary>
     public bool HaveAllMembersAnnounced => _view?.Members.All(member => _memberProtocolVersions.ContainsKey(member.Node)) ?? false;
 
     private bool NeedsConversion => Record.Voting.ProtocolVersion < _oldestProtocolVersion;
@@ -67,26 +67,26 @@ public sealed partial class QuorumNode
 
     /// <summary>
     /// Returns true if a member would act under an unsupported version although the merged record has a supported one. A daemon that
-    /// predates protocol versions keeps its quorum, because it ignores announcements. The release that introduced the oldest version
-    /// also runs the one below. It would commit a change that any member has left pending under that version, and so return to it.
+    /// predates protocol versions keeps its quorum, because it ignores announcements. The release whose highest version is the
+    /// oldest one here also runs lower ones. It would commit a change that any member has left pending under those, and so return to them.
     /// </summary>
     private bool ActsUnderOlderVersion(NodeId member, QuorumReport report, QuorumRecord merged)
     {
         if (merged.Voting.ProtocolVersion < _oldestProtocolVersion) return false;
         if (!_memberProtocolVersions.TryGetValue(member, out var supported))
             return report.WasQuorate && merged.HighestProtocolVersion >= EarlierEncodings.Versioned;
-        var runsOldestRelease = supported == _oldestProtocolVersion && supported < _supportedProtocolVersion;
-        return runsOldestRelease && merged.Pending.Any(voting => voting.ProtocolVersion + 1 == _oldestProtocolVersion);
+        var runsPreviousRelease = supported == _oldestProtocolVersion && supported < _supportedProtocolVersion;
+        return runsPreviousRelease && merged.Pending.Any(voting => voting.ProtocolVersion < _oldestProtocolVersion);
     }
 
     /// <summary>
-    /// Returns the record under which a view becomes primary. A new cluster starts at the highest version that all members offer. The
+    /// Returns the record under which a view becomes primary. A new cluster starts at the highest version that all members support. The
     /// state of an earlier release gets the oldest supported version, from which the cluster upgrades as usual.
     /// </summary>
     private QuorumRecord WithSupportedVersion(QuorumRecord record)
     {
         if (!NeedsConversion) return record;
-        var version = record.Epoch == 0 ? Math.Max(LowestUpgradeOffer, _oldestProtocolVersion) : _oldestProtocolVersion;
+        var version = record.Epoch == 0 ? Math.Max(HighestCommonVersion, _oldestProtocolVersion) : _oldestProtocolVersion;
         return record with { Voting = record.Voting with { ProtocolVersion = version } };
     }
 

@@ -14,17 +14,12 @@ namespace Membership.Quorum;
 /// is committed as a change of the voting configuration. Every node has then persisted it, so no later partition can miss it. A node that
 /// is downgraded afterwards cannot parse the reports, and its votes do not count.
 /// </para>
-/// <para>
-/// A host can limit the version that its node offers for an upgrade. The announcement then carries the offer as a third number, and is
-/// repeated within the view when the offer changes. See QuorumNode.OlderDaemons.cs for versions below the oldest supported one.
-/// </para>
+/// <para>See QuorumNode.OlderDaemons.cs for versions below the oldest supported one.</para>
 /// </content>
 public sealed partial class QuorumNode
 {
     private readonly uint _supportedProtocolVersion;
     private readonly SortedDictionary<NodeId, uint> _memberProtocolVersions = [];   // as announced by the members of this view
-    private readonly SortedDictionary<NodeId, uint> _memberUpgradeOffers = [];   // the same versions, lowered by each member's limit
-    private uint _upgradeLimit = uint.MaxValue;
     // A version that a member uses and this node does not support.
     private uint _unsupportedPeerVersion;
     // This view started the upgrade, so no other partition can have committed it.
@@ -33,48 +28,25 @@ public sealed partial class QuorumNode
     /// <summary>True if another member uses a protocol version that this node does not support.</summary>
     private bool IsLocalVersionOutdated => _unsupportedPeerVersion > _supportedProtocolVersion;
 
-    private uint LocalUpgradeOffer => ApplyUpgradeLimit(_supportedProtocolVersion, _upgradeLimit);
-
-    private uint LowestUpgradeOffer => _presentNodes.Min(node => _memberUpgradeOffers.GetValueOrDefault(node.Node));
+    private uint HighestCommonVersion => _presentNodes.Min(node => _memberProtocolVersions.GetValueOrDefault(node.Node));
 
     /// <summary>The version under which this node decides, also before its record has been converted.</summary>
     private uint ActiveProtocolVersion => Math.Max(Record.Voting.ProtocolVersion, _oldestProtocolVersion);
 
-    /// <summary>
-    /// Sets the highest protocol version that this node offers for an upgrade; null removes the limit. The limit takes effect when its
-    /// announcement is delivered. It does not affect a version that is active or pending, and never acts below the oldest one.
-    /// </summary>
-    public void LimitProtocolUpgrade(uint? highest, IQuorumEffects effects)
-    {
-        var previousOffer = LocalUpgradeOffer;
-        _upgradeLimit = highest ?? uint.MaxValue;
-        if (_view is not null && LocalUpgradeOffer != previousOffer) SendProtocolVersion(effects);
-    }
-
-    private uint ApplyUpgradeLimit(uint supported, uint limit) => Math.Min(supported, Math.Max(limit, _oldestProtocolVersion));
-
     private void AnnounceProtocolVersion(IQuorumEffects effects)
     {
         _memberProtocolVersions.Clear();
-        _memberUpgradeOffers.Clear();
         _convertingMembers.Clear();
         _unsupportedPeerVersion = 0;
-        SendProtocolVersion(effects);
-    }
-
-    /// <summary>Repeats a changed offer whose announcement may have been lost in a view change.</summary>
-    private void ResendUpgradeOffer(IQuorumEffects effects)
-    {
-        if (_memberUpgradeOffers.TryGetValue(_self, out var offer) && offer != LocalUpgradeOffer) SendProtocolVersion(effects);
-    }
-
-    private void SendProtocolVersion(IQuorumEffects effects)
-    {
         var writer = BeginMessage(QuorumMessageKind.ProtocolVersion);
         writer.WriteUInt32(_supportedProtocolVersion);
         writer.WriteUInt32(Record.HighestProtocolVersion);
-        if (LocalUpgradeOffer < _supportedProtocolVersion || NeedsConversion) writer.WriteUInt32(LocalUpgradeOffer);
-        if (NeedsConversion) writer.WriteUInt32(_oldestProtocolVersion);
+        if (NeedsConversion)
+        {
+            writer.WriteUInt32(_supportedProtocolVersion);
+            writer.WriteUInt32(_oldestProtocolVersion);
+        }
+
         effects.Submit(writer.ToArray());
     }
 
@@ -86,17 +58,15 @@ public sealed partial class QuorumNode
         var (supported, active) = (reader.ReadUInt32(), reader.ReadUInt32());
         if (reader.HasFailed || supported < active) return false;
         if (!IsCurrentRing(ring) || _isInTransitionalView) return true;
-        var limit = reader.ReadUInt32();
-        _memberUpgradeOffers[sender] = reader.HasFailed ? supported : ApplyUpgradeLimit(supported, limit);
         if (!_isSynchronizing)
         {
-            PublishState(State with { NodesBlockingUpgrade = FindNodesBlockingUpgrade(_view) }, effects);
+            // Release 0.3.0 repeats its announcement within a view, and then looks for the next change at this log position.
             StartNextChange(now, effects);
             return true;
         }
 
         _memberProtocolVersions[sender] = supported;
-        var convertsTo = reader.ReadUInt32();
+        var (_, convertsTo) = (reader.ReadUInt32(), reader.ReadUInt32());
         if (!reader.HasFailed) _convertingMembers[sender] = convertsTo;
         if (!IsLocalVersionOutdated && active > _supportedProtocolVersion) BecomeOutdated(sender, active, effects);
         ReviewWithheldReport(effects);
@@ -119,15 +89,15 @@ public sealed partial class QuorumNode
     }
 
     /// <summary>
-    /// Returns the configuration with the highest protocol version that all nodes offer. Returns null if that version is already active,
-    /// if a voter is absent, or if the cluster would lose quorum under it. In the last case an operator must change the votes first.
+    /// Returns the configuration with the highest protocol version that all nodes support. Returns null if that version is already
+    /// active, if a voter is absent, or if the cluster would lose quorum under it. An operator must then change the votes first.
     /// </summary>
     private VotingConfiguration? FindProtocolUpgrade()
     {
         if (ActiveOptions.Voters.Any(voter => !IsPresent(voter.Node))) return null;
-        var offered = LowestUpgradeOffer;
-        if (offered <= Record.Voting.ProtocolVersion) return null;
-        var next = Record.Voting with { Number = NextConfigurationNumber, ProtocolVersion = offered };
+        var common = HighestCommonVersion;
+        if (common <= Record.Voting.ProtocolVersion) return null;
+        var next = Record.Voting with { Number = NextConfigurationNumber, ProtocolVersion = common };
         return DescribeQuorumLoss(next) is null ? next : null;
     }
 
@@ -138,7 +108,7 @@ public sealed partial class QuorumNode
         [
             .. ActiveOptions.Voters.Select(static voter => voter.Node)
                 .Union(view.Members.Select(static member => member.Node))
-                .Where(node => !Contains(view, node) || _memberUpgradeOffers.GetValueOrDefault(node) < _supportedProtocolVersion)
+                .Where(node => !Contains(view, node) || _memberProtocolVersions.GetValueOrDefault(node) < _supportedProtocolVersion)
                 .Order(),
         ];
 }

@@ -171,8 +171,7 @@ public sealed partial class QuorumNode : ILocalFileStatus
     }
 
     /// <summary>
-    /// Restores the record persisted by an earlier run. Older versions did not persist the voter set and used the file, so the file
-    /// supplies it this one time.
+    /// Restores the record persisted by an earlier run. State format 1 has no voter set, so the file supplies it this one time.
     /// </summary>
     private QuorumRecord RestoreRecord(QuorumRecord record)
     {
@@ -197,8 +196,7 @@ public sealed partial class QuorumNode : ILocalFileStatus
         var next = CreateVotingFromFile(file);
 
         // The witness's present grant would keep this view quorate, but it gives no further one to nodes without votes.
-        if (next.ProtocolVersion >= ProtocolFeatures.LastVoteInFiles && file.Options.Voters.All(each => next.GetEffectiveVotes(each) == 0))
-            return null;
+        if (file.Options.Voters.All(each => next.GetEffectiveVotes(each) == 0)) return null;
         return EvaluateQuorum(Record with { Voting = next }).IsQuorate ? next : null;
     }
 
@@ -253,19 +251,9 @@ public sealed partial class QuorumNode : ILocalFileStatus
             && DescribeAbsentListedNodes() is { IsEmpty: false } absentListed)
             return $"node {fresh.Node} has no saved cluster state, so its votes count only when every node listed in any configuration "
                 + $"file is present{absentListed}";
-        // Only called within a view.
-        if (_memberConfigFiles.Values.All(member => member.File == ActiveVoterSet && member.Problem.Length == 0)
-            && _memberConfigFiles.Count == _view!.Members.Count)
-            return "";
+        if (_memberConfigFiles.Values.All(member => member.File == ActiveVoterSet && member.Problem.Length == 0)) return "";
         if (_memberConfigFiles.Values.FirstOrDefault(member => member.Problem.Length > 0) is { } broken)
             return $"the configuration file of node {broken.Node} has errors: {broken.Problem}";
-        var withoutFile = _view!.Members.Where(member => !_memberConfigFiles.ContainsKey(member.Node))
-            .Select(member => member.Node)
-            .ToList();
-        if (withoutFile.Count > 0 && _memberConfigFiles.Values.All(member => member.File == ActiveVoterSet)) return "";
-        if (withoutFile.Count > 0)
-            return $"{NodeText.FromNodeList(withoutFile)} {(withoutFile.Count == 1 ? "runs" : "run")} an older version that does not "
-                + $"support configuration changes";
         if (NewestDesired is { } desired && _memberConfigFiles.Values.FirstOrDefault(member => !IsCurrent(member)) is { } behind)
             return $"node {behind.Node} has not installed version {desired.Version} of the configuration";
         if (FindAgreedVoterSet() is not { } file)

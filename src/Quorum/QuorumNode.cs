@@ -114,9 +114,7 @@ public sealed partial class QuorumNode
         var ring = reader.ReadRingId();
         var isWellFormed = kind switch
         {
-            QuorumMessageKind.Report => OnReport(now, delivery.Sender, ring, QuorumReport.Read(ref reader, isFull: false), effects),
-            QuorumMessageKind.FullReport =>
-                OnReport(now, delivery.Sender, ring, QuorumReport.Read(ref reader, isFull: true, FirstReportedFile), effects),
+            QuorumMessageKind.Report => OnReport(now, delivery.Sender, ring, QuorumReport.Read(ref reader, FirstReportedFile), effects),
             QuorumMessageKind.ReadFiles => OnReloadRequestMessage(ring, ref reader, effects),
             QuorumMessageKind.File => OnConfigFileMessage(now, delivery.Sender, ring, ref reader, effects),
             QuorumMessageKind.Propose => OnChangeProposed(now, delivery, ring, ref reader, effects),
@@ -203,9 +201,8 @@ public sealed partial class QuorumNode
 
     private void SendReport(bool wasQuorate, IQuorumEffects effects)
     {
-        var writer = BeginMessage(QuorumMessageKind.FullReport);
-        new QuorumReport(_waitsForAll, wasQuorate, _isFresh, _recordBeforeBootstrap ?? Record) { FileVoterSet = _localFileVoterSet }
-            .Write(writer);
+        var writer = BeginMessage(QuorumMessageKind.Report);
+        new QuorumReport(_waitsForAll, wasQuorate, _isFresh, _recordBeforeBootstrap ?? Record, _localFileVoterSet).Write(writer);
         effects.Submit(writer.ToArray());
     }
 
@@ -231,11 +228,7 @@ public sealed partial class QuorumNode
                         BlocksQuorum = ActsUnderOlderVersion(pair.Key, pair.Value, record),
                     }),
         ];
-        foreach (var (node, memberReport) in _reports)
-        {
-            if (memberReport.FileVoterSet is { } file) SetMemberFile(node, new MemberConfigurationFile(node, file, "", 0));
-        }
-
+        foreach (var (node, each) in _reports) SetMemberFile(node, new MemberConfigurationFile(node, each.FileVoterSet, "", 0));
         AdoptMergedRecord(now, record, effects);
         OnStateSynchronized(now, effects);
         return true;
@@ -247,7 +240,6 @@ public sealed partial class QuorumNode
         DecideQuorum(now, effects);
         SendConfigFile(effects);
         ResendLocalChanges(effects);
-        ResendUpgradeOffer(effects);
         ProposeEndWaitForAll(effects);
         StartNextChange(now, effects);
     }
@@ -321,7 +313,7 @@ public sealed partial class QuorumNode
         _recordBeforeBootstrap = record.Voting.VoterSet is null ? record : null;
         record = QuorumReport.WithVoterSets(
             record with { WitnessGrantNumber = Record.WitnessGrantNumber, UnaccountedNodes = Record.UnaccountedNodes },
-            _memberConfigFiles.Values.Select(member => member.File).DefaultIfEmpty(_localFileVoterSet));
+            _memberConfigFiles.Values.Select(member => member.File));
 
         // A node must not persist a record before it has been in a primary view. After a restart it would be mistaken for a node that has
         // kept its state.
@@ -378,8 +370,6 @@ public sealed partial class QuorumNode
         OutdatedMembers = isSynchronizing ? [] : [.. _presentNodes.Where(static node => node.IsOutdated).Select(static node => node.Node)],
         RefusedMembers = isSynchronizing ? [] : [.. _presentNodes.Where(static node => node.BlocksQuorum).Select(static node => node.Node)],
         NodesBlockingUpgrade = isSynchronizing ? [] : FindNodesBlockingUpgrade(view),
-        HasOlderDaemon = !isSynchronizing
-            && _presentNodes.Exists(node => _memberProtocolVersions.GetValueOrDefault(node.Node) < _supportedProtocolVersion),
         NodesQuorateAlone = NodesQuorateAlone,
         PossiblyActiveAbsentNodes = decision.IsQuorate ? Record.UnaccountedNodes : [],
     };

@@ -5,14 +5,12 @@ namespace Membership.Quorum;
 /// <param name="WasQuorate">True if the member was quorate immediately before this view.</param>
 /// <param name="IsFresh">True if the member has no record of a primary view.</param>
 /// <param name="Record">The member's quorum record.</param>
-internal sealed record QuorumReport(bool WaitsForAll, bool WasQuorate, bool IsFresh, QuorumRecord Record)
+/// <param name="FileVoterSet">The voter set in the member's configuration file.</param>
+internal sealed record QuorumReport(bool WaitsForAll, bool WasQuorate, bool IsFresh, QuorumRecord Record, VoterSet FileVoterSet)
 {
     private const byte WaitsForAllFlag = 1;
     private const byte WasQuorateFlag = 2;
     private const byte IsFreshFlag = 4;
-
-    /// <summary>The voter set in the member's configuration file; null if the member runs an older version that does not send it.</summary>
-    public VoterSet? FileVoterSet { get; init; }
 
     /// <summary>Writes the report after the message header, including the voter sets and the member's file.</summary>
     public void Write(StateWriter writer)
@@ -23,22 +21,14 @@ internal sealed record QuorumReport(bool WaitsForAll, bool WasQuorate, bool IsFr
     }
 
     /// <summary>Reads a report from the rest of a message. Returns null if it is malformed.</summary>
-    public static QuorumReport? Read(ref StateReader reader, bool isFull, VoterSet? known = null)
+    public static QuorumReport? Read(ref StateReader reader, VoterSet? known = null)
     {
         var flags = reader.ReadByte();
         var record = reader.ReadQuorumRecord();
         if (record is null || flags > (WaitsForAllFlag | WasQuorateFlag | IsFreshFlag)) return null;
-        VoterSet? file = null;
-        if (isFull)
-        {
-            record = reader.ReadVoterSets(record, out file, known);
-            if (file is null) return null;
-        }
-
-        if (!reader.IsComplete) return null;
-        return new QuorumReport(
-            (flags & WaitsForAllFlag) != 0, (flags & WasQuorateFlag) != 0, (flags & IsFreshFlag) != 0, record)
-        { FileVoterSet = file };
+        record = reader.ReadVoterSets(record, out var file, known);
+        if (file is null || !reader.IsComplete) return null;
+        return new QuorumReport((flags & WaitsForAllFlag) != 0, (flags & WasQuorateFlag) != 0, (flags & IsFreshFlag) != 0, record, file);
     }
 
     /// <summary>
@@ -59,7 +49,7 @@ internal sealed record QuorumReport(bool WaitsForAll, bool WasQuorate, bool IsFr
             newest = newest with { EarlierLeaseDurations = newest.EarlierLeaseDurations.Longer(report.Record.EarlierLeaseDurations) };
         }
 
-        // Older versions report no voter set. They are admitted to the ring only if their file matches the active one.
+        // A record has no voter set until its node has been in a primary view.
         newest = newest with
         {
             Voting = newest.Voting with
@@ -85,8 +75,8 @@ internal sealed record QuorumReport(bool WaitsForAll, bool WasQuorate, bool IsFr
 
     /// <summary>
     /// Returns the record with a voter set in each of its configurations. If none was committed, the files supply it. If the files differ,
-    /// the others become pending, so quorum is required under all of them. Pending configurations written by an older version get the
-    /// active voter set.
+    /// the others become pending, so quorum is required under all of them. Pending configurations that were stored without one get
+    /// the active voter set.
     /// </summary>
     /// <param name="record">The record to complete.</param>
     /// <param name="files">The voter sets from the members' files; at least one.</param>

@@ -117,13 +117,10 @@ public sealed record QuorumState(
     public IReadOnlyCollection<NodeId> RefusedMembers { get; init; } = [];
 
     /// <summary>
-    /// The nodes that block an upgrade to this node's highest protocol version, because they run an older release, have a lower upgrade
-    /// limit or are absent. Empty if that version is already active, and during the first start.
+    /// The nodes that block an upgrade to this node's highest protocol version, because they do not support it or are absent.
+    /// Empty if that version is already active, and during the first start.
     /// </summary>
     public IReadOnlyCollection<NodeId> NodesBlockingUpgrade { get; init; } = [];
-
-    /// <summary>True if a member's daemon does not support this node's highest protocol version, whatever its upgrade limit.</summary>
-    public bool HasOlderDaemon { get; init; }
 
     /// <summary>
     /// Absent nodes that may have been in a primary view unknown to all members, and so may be running exclusive resources. Determined when
@@ -210,12 +207,11 @@ public sealed record WitnessResponse(RingId Ring, bool IsGranted, ulong Epoch, s
     public Instant ExpiresAt { get; init; } = Instant.Never;
 
     /// <summary>
-    /// For a grant, the number of the latest grant to a ring that did not include this node. Null if the witness lost its disk or runs an
-    /// older version.
+    /// For a grant, the number of the latest grant to a ring that did not include this node. Null if the witness lost its disk.
     /// </summary>
     public ulong? LastGrantWithoutNode { get; init; }
 
-    /// <summary>For a grant, the history in which its numbers count; 0 if the witness runs an older version.</summary>
+    /// <summary>For a grant, the history in which its numbers count.</summary>
     public ulong HistoryId { get; init; }
 
     /// <summary>For a grant, the time since the witness's last promise to a node outside the ring; zero if it did not say.</summary>

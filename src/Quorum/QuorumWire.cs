@@ -9,9 +9,7 @@ namespace Membership.Quorum;
 /// </remarks>
 internal enum QuorumMessageKind : byte
 {
-    /// <summary>A <see cref="FullReport"/> without voter sets. Only daemons that predate them send it, and they are refused.</summary>
-    /// <remarks>Flags u8 (bit 0: wait-for-all is active; 1: quorate just before this view; 2: has no record), then the record.</remarks>
-    Report = QuorumServiceRanges.Quorum,
+    // The number 1 is retired.
 
     /// <summary>A proposal to change the voting configuration or to end wait-for-all.</summary>
     /// <remarks>Tag u64, kind u8, node u16, votes u64, overrides u8 (1: requested without quorum).</remarks>
@@ -21,11 +19,12 @@ internal enum QuorumMessageKind : byte
     Acknowledge = 3,
 
     /// <summary>Announces whether the sender holds the witness's grant for this view.</summary>
-    /// <remarks>Granted u8, the witness's epoch u32, and the minimum era of the replicated tables u32 (older nodes write 0).</remarks>
+    /// <remarks>Granted u8, the witness's epoch u32, and the minimum era of the replicated tables u32.</remarks>
     Witness = 4,
 
     /// <summary>A member's quorum record, its voter sets and its file, sent once in each view that has new members.</summary>
-    FullReport = 5,
+    /// <remarks>Flags u8 (bit 0: wait-for-all is active; 1: quorate just before this view; 2: has no record), then the record.</remarks>
+    Report = 5,
 
     /// <summary>The sender has reloaded its configuration file.</summary>
     /// <remarks>
@@ -42,9 +41,8 @@ internal enum QuorumMessageKind : byte
     ReadFiles = 8,
 
     /// <summary>
-    /// The sender's highest supported protocol version and the version that it uses, then its upgrade offer if that is lower. A sender
-    /// whose record needs conversion always adds the offer, and then its oldest version. Sent before the report, and again when the offer
-    /// changes. Releases without protocol versions ignore this message and never send it.
+    /// The sender's highest supported protocol version and the version that it uses, then an optional number that receivers ignore. A
+    /// sender whose record needs conversion repeats its highest version there, and adds its oldest one. Sent before the report.
     /// </summary>
     /// <remarks>Each is a u32, and further bytes belong to newer releases. A member whose report comes first supports version 0.</remarks>
     ProtocolVersion = 9,

@@ -15,7 +15,7 @@ internal static class VoterSetCodec
     private const byte NoIndex = byte.MaxValue;
 
     /// <summary>
-    /// Writes the part of a record that older versions do not know: the voter set of each voting configuration, and the earlier lease
+    /// Writes the part of a record that state format 1 lacks: the voter set of each voting configuration, and the earlier lease
     /// durations. <paramref name="file"/> is an additional voter set that is not part of the record.
     /// </summary>
     public static void WriteVoterSets(this StateWriter writer, QuorumRecord record, VoterSet? file)
@@ -29,8 +29,7 @@ internal static class VoterSetCodec
         writer.WriteUInt64((ulong)record.EarlierLeaseDurations.Lease.Ticks);
         writer.WriteUInt64((ulong)record.EarlierLeaseDurations.LinkDown.Ticks);
 
-        // An empty record, or an unconverted one of version 0, has none of the fields below. A release that predates protocol versions
-        // rejects a message or a file that has them as malformed.
+        // An empty record, or an unconverted one of version 0, has none of the fields below.
         if (record.HighestProtocolVersion < EarlierEncodings.Versioned) return;
         foreach (var voting in record.Pending.Prepend(record.Voting))
         {

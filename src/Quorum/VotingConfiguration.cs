@@ -29,13 +29,13 @@ public sealed record VotingConfiguration(
 
     /// <summary>
     /// The voters and quorum options. Null means that the configuration files apply, which is the case before the first primary view and in
-    /// records written by older versions.
+    /// records of state format 1.
     /// </summary>
     public VoterSet? VoterSet { get; init; }
 
     /// <summary>
-    /// The cluster protocol version; see <see cref="QuorumState.ProtocolVersion"/>. Until the first primary view of this release it is 0,
-    /// or the version that an earlier release wrote.
+    /// The cluster protocol version; see <see cref="QuorumState.ProtocolVersion"/>. Until the first primary view it is 0, or the stored
+    /// version, which may be below the oldest supported one.
     /// </summary>
     public uint ProtocolVersion { get; init; }
 
@@ -217,7 +217,7 @@ public sealed record QuorumRecord(
     }
 
     /// <summary>
-    /// Parses the output of <see cref="Encode"/>, or an older record without voter sets. Returns null if the input is malformed.
+    /// Parses the output of <see cref="Encode"/>, or a record of state format 1. Returns null if the input is malformed.
     /// </summary>
     public static QuorumRecord? Decode(ReadOnlySpan<byte> bytes)
     {

@@ -51,7 +51,7 @@ public sealed partial class ReplicationNode
         var isSoloQuorate = _quorum!.NodesQuorateAlone.Contains(_options.Self);   // not null: set by OnView
 
         // A confirmation that is complete is not owed again, or a node that returns from a pause would start a second wait (I99).
-        var isSettled = _protocolVersion >= ProtocolFeatures.PromptReturn && _previousView.EarlierLeasesExpired && !isSoloQuorate;
+        var isSettled = _previousView.EarlierLeasesExpired && !isSoloQuorate;
         var mustConfirmExpiry = _previousView == default ? isSoloQuorate : _previousView.MustConfirmExpiry && !isSettled;
         var report = new ReplicationReport(
             _highestEra, Position, _isRestoredFromDisk, _previousView.Ring, _previousView.Count, _previousView.EarlierLeasesExpired,

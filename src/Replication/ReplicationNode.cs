@@ -210,8 +210,7 @@ public sealed partial class ReplicationNode
     }
 
     /// <summary>
-    /// The first byte, counted from the start of the table's range. The ring id, the round u32 and the protocol version u32 follow. A
-    /// release that does not know these kinds drops them and never reports, so the tables make no progress until that node is upgraded.
+    /// The first byte, counted from the start of the table's range. The ring id, the round u32 and the protocol version u32 follow.
     /// </summary>
     private enum MessageKind : byte
     {

@@ -26,7 +26,7 @@ public sealed record ReplicationOptions
     /// <summary>The maximum number of local operations in flight.</summary>
     public int PendingOperationsMax { get; init; } = 65536;
 
-    /// <summary>The maximum number of steps per era in protocol versions above 0. It must be the same on all nodes.</summary>
+    /// <summary>The maximum number of steps per era. It must be the same on all nodes.</summary>
     public ulong StepsPerEraMax { get; init; } = (1 << 22) - 1;
 
     /// <summary>

@@ -13,9 +13,6 @@ internal sealed class InMemoryCheckpointService(TestNode host) : CheckpointReque
     {
         lock (host.World.Gate)
         {
-            host.World.RunUntil(
-                () => !host.IsUp || host.ProtocolStack.Quorum is not { IsQuorate: true, ProtocolVersion: < ProtocolFeatures.Checkpoints },
-                CheckpointNode.Patience);
             var first = Run(request);
             if (first.Wait?.Reason != CheckpointWaitReason.ViewChange) return Task.FromResult(first);
             var second = Run(request);

@@ -8,7 +8,7 @@ namespace Membership.Totem;
 /// <param name="ReachableNodes">The nodes with which the node has two-way contact, including itself.</param>
 internal readonly record struct ConnectivityRow(ulong Incarnation, uint Version, NodeSet ReachableNodes)
 {
-    // The rank is part of the version, because release 0.1.0 rejects a longer Join but forwards any version unchanged.
+    // The rank is part of the version, which members forward unchanged, so a Join has no field for it.
     private const uint HasRankFlag = 1U << 31;
     private const uint RankMask = 3;
 

@@ -186,7 +186,7 @@ public sealed partial class TotemNode
             DeliverInOldRegularView(effects);
             var transitional = CreateTransitionalView(old);
             effects.InstallView(transitional);
-            // Add the local obligations again: an older release forwards only the nodes in its own table.
+            // Add the local obligations again: a member may forward only the nodes in its own table.
             DeliverInTransitionalView(_transitionalMembers | _deliveryObligations | TransitionalObligations(), effects);
             old = transitional;
         }

@@ -175,11 +175,9 @@ internal abstract class IdealHost(IIdealNetwork network, NodeId id, NodeTable ta
     public virtual void LeaveCompleted() => HasLeft = true;
 
     /// <summary>Creates the node's protocol stack, with one vote per voter.</summary>
-    protected void BuildProtocolStack(
-        LinkOptions links, TotemOptions totem, NodeTable voters, ICipherSuite ciphers, int seed, uint? protocol = null)
+    protected void BuildProtocolStack(LinkOptions links, TotemOptions totem, NodeTable voters, ICipherSuite ciphers, int seed)
     {
         var quorum = new QuorumOptions { Self = id, Voters = [.. voters.ToNodeIds(voters.All).Select(static node => new Voter(node, 1))] };
-        if (protocol is { } version) quorum = quorum with { SupportedProtocolVersion = version };
         Core = new MembershipNode(
             new NodeStartOptions(links, totem, quorum, null, new CpgOptions { Self = id }, Incarnation, 0, 2048, seed), ciphers);
     }

@@ -9,7 +9,7 @@ public sealed record BundleProposal(DesiredVersion Version, Bundle Bundle)
     /// <summary>The operator has agreed to replace files that were edited by hand.</summary>
     public bool MayOverwrite { get; init; }
 
-    /// <summary>The members only check the bundle. Needs <see cref="ProtocolFeatures.CheckedChanges"/>.</summary>
+    /// <summary>The members only check the bundle.</summary>
     public bool IsDryRun { get; init; }
 
     /// <summary>Returns why the findings of all members forbid the commit, or null. Must be a pure function.</summary>

@@ -93,8 +93,7 @@ public sealed class ConfigurationDistributor
         switch (task)
         {
             case DistributionTask.Stage stage:
-                if (result.Findings is { } findings && _quorum.State.ProtocolVersion >= ProtocolFeatures.CheckedChanges)
-                    Send(new DistributionMessage.Findings(stage.Bundle.Digest, findings));
+                if (result.Findings is { } findings) Send(new DistributionMessage.Findings(stage.Bundle.Digest, findings));
                 Send(new DistributionMessage.Answer(stage.Bundle.Digest, result.Error ?? ""));
                 break;
             case DistributionTask.Load load: _install.OnLoaded(now, load.Digest, result.Loaded); break;

@@ -30,14 +30,14 @@ public enum TransferPurpose : byte
 /// <param name="HasOtherFiles">A file in the member's configuration directory is missing or differs from the bundle.</param>
 public sealed record BundleFindings(IReadOnlyList<NotReadyResource> NotReady, bool HasOtherFiles)
 {
-    /// <summary>The new health checks that did not pass. Must be empty without <see cref="ProtocolFeatures.CheckTrials"/>.</summary>
+    /// <summary>The new health checks that did not pass.</summary>
     public IReadOnlyList<FailedTrial> FailedChecks { get; init; } = [];
 }
 
 /// <summary>A message about one bundle or one change of keys. It is valid only on the ring on which it was sent.</summary>
 /// <remarks>
-/// The messages use the quorum service. Older releases drop unknown messages of that service, but would pass those of an unknown service,
-/// with their secrets, to clients. See docs/internals/protocol/wire.md, "Managed configuration".
+/// The messages use the quorum service. Every member drops unknown messages of that service, but an outdated one might pass those of an
+/// unknown service, with their secrets, to clients. See docs/internals/protocol/wire.md, "Managed configuration".
 /// </remarks>
 public abstract record DistributionMessage
 {

@@ -38,7 +38,7 @@ public static class ConfigurationDigest
         text.Append(
             CultureInfo.InvariantCulture,
             $"timing {c.Timing.TokenTimeout.Ticks} {c.Timing.ConsensusTimeout.Ticks} {c.Timing.LinkDownTimeout.Ticks}\n");
-        // Written only if set, because older builds cannot parse this line.
+        // Written only if set, so that a file without the key keeps its stored digest.
         if (c.Timing.CustomGrace is { } grace) text.Append(CultureInfo.InvariantCulture, $"grace {grace.Ticks}\n");
         text.Append(CultureInfo.InvariantCulture, $"links {c.LinkPolicy} {string.Join(',', c.LinkPriorities)} {c.DatagramBytesMax}\n");
         text.Append(
@@ -50,7 +50,7 @@ public static class ConfigurationDigest
             CultureInfo.InvariantCulture,
             $"quorum {q.Mode} {q.WaitForAll} {q.LastManStandingWindow.Ticks} {q.TieBreaker} {string.Join(',', q.TieBreakerNodes)} "
             + $"{q.AllowDownscale} {q.ExpectedVotes?.ToString(CultureInfo.InvariantCulture) ?? "sum"} {q.TrackExpectedVotes}\n");
-        // Written only if set, because older versions cannot parse this line.
+        // Written only if set, so that a file without the key keeps its stored digest.
         if (q.StartWait > TimeSpan.Zero) text.Append(CultureInfo.InvariantCulture, $"start_wait {q.StartWait.Ticks}\n");
         if (q.Witness is { } w)
             text.Append(

@@ -111,8 +111,8 @@ internal sealed class AdminApi(
             throw RichError.Of(
                 StatusCode.FailedPrecondition,
                 "STOP_REFUSED",
-                $"no daemon was stopped: not all members run cluster protocol version {ProtocolFeatures.OrderlyStop} yet. "
-                + "Run mbr node stop on each node.").ToException();
+                "no daemon was stopped: a member does not run the cluster's protocol version. Run mbr node stop on each node.")
+                .ToException();
         var names = quorum.Members.ToLookup(static member => member.IsPresent, member => configuration.GetDisplayName(member.Node));
         var response = new Proto.StopClusterResponse { Members = { names[true] }, Absent = { names[false] } };
         if (!request.Wait) return response;

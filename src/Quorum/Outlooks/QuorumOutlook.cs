@@ -61,8 +61,6 @@ public static class QuorumOutlook
     {
         var present = state.Members.Where(static member => member.IsPresent).Aggregate(0UL, static (sum, member) => sum + member.Votes);
         if (state.IsTwoNode || present == 0) return null;
-        return hasWitness || present > state.WitnessVotes ? present + state.WitnessVotes
-            : state.ProtocolVersion >= ProtocolFeatures.OverrideWithoutWitness ? present
-            : null;
+        return hasWitness || present > state.WitnessVotes ? present + state.WitnessVotes : present;
     }
 }

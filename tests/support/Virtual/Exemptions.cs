@@ -14,9 +14,6 @@ public enum Exemption
     /// <summary>A quorum relies on the witness, which may vote for others while it is paused: I29, I30.</summary>
     WitnessDecided,
 
-    /// <summary>Under a protocol version before 7, a quorum may have missed commands: I43.</summary>
-    EarlierProtocol,
-
     /// <summary>A node or the witness has lost its state directory: I43, I45 and I88, and leases if the votes have changed.</summary>
     StateLost,
 
@@ -31,7 +28,7 @@ public sealed class Exemptions(SimulatedCluster world)
     private QuorumState? _firstQuorum;
     private bool _watchesQuorum;
 
-    internal bool VoidsCommandDurability => Has(Exemption.EarlierProtocol) || Has(Exemption.StateLost) || Has(Exemption.QuorumForced);
+    internal bool VoidsCommandDurability => Has(Exemption.StateLost) || Has(Exemption.QuorumForced);
 
     /// <summary>Two partitions may hold leases at once, so nothing that rests on a lease is exclusive.</summary>
     internal bool VoidsLeases => Has(Exemption.QuorumForced) || (Has(Exemption.StateLost) && Has(Exemption.VotesChanged));
@@ -67,11 +64,8 @@ public sealed class Exemptions(SimulatedCluster world)
     {
         if (!_watchesQuorum || !state.IsQuorate) return;
         var first = _firstQuorum ??= state;
-        var isPartitioned = state.IsTwoNode && state.Members.Any(static member => !member.IsPresent);
-        if (isPartitioned) Begin(Exemption.TwoNodePartition);
+        if (state.IsTwoNode && state.Members.Any(static member => !member.IsPresent)) Begin(Exemption.TwoNodePartition);
         if (state.WitnessGranted && state.Votes - state.WitnessVotes < state.Needed) Begin(Exemption.WitnessDecided);
-        if ((isPartitioned || state.PossiblyActiveAbsentNodes.Count > 0) && state.ProtocolVersion < ProtocolFeatures.MergedCommands)
-            Begin(Exemption.EarlierProtocol);
         if ((state.Needed, state.Expected, state.TieBreakerNode) != (first.Needed, first.Expected, first.TieBreakerNode)
             || !state.Members.Select(GetVoter).SequenceEqual(first.Members.Select(GetVoter)))
             Begin(Exemption.VotesChanged);

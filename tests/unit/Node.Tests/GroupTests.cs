@@ -1,5 +1,4 @@
 using Membership.Cpg;
-using Membership.Quorum;
 using Membership.Totem;
 using Xunit;
 
@@ -10,13 +9,11 @@ public sealed class GroupTests
 {
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
 
-    [Theory]
-    [InlineData(ProtocolVersions.V5, false)]
-    [InlineData(ProtocolVersions.V6, true)]
-    public void Traced_message_keeps_its_payload_and_carries_its_context_only_from_protocol_6(uint protocol, bool isTraced)
+    [Fact]
+    public void Traced_message_keeps_its_payload_and_carries_its_context()
     {
         var context = "00-0123456789abcdef0123456789abcdef-0123456789abcdef-01"u8.ToArray();
-        var cluster = CreateFormedCluster(2, protocol);
+        var cluster = CreateFormedCluster(2);
         var slot = cluster.Nodes[0].Join(1, "chat");
         cluster.Nodes[1].Join(1, "chat");
         cluster.RunFor(Second);
@@ -25,7 +22,7 @@ public sealed class GroupTests
         cluster.RunFor(Second);
 
         Assert.Equal("chat: 1.1 says hello", cluster.Nodes[1].GroupLog[^1]);
-        Assert.Equal(isTraced ? context : null, cluster.Nodes[1].LastTraceParent);
+        Assert.Equal(context, cluster.Nodes[1].LastTraceParent);
     }
 
     [Fact]
@@ -137,9 +134,9 @@ public sealed class GroupTests
         Assert.Equal("bulk: 1.1 says ".Length + text.Length, cluster.Nodes[1].GroupLog[^1].Length);
     }
 
-    private static TestCluster CreateFormedCluster(int nodes, uint? protocol = null)
+    private static TestCluster CreateFormedCluster(int nodes)
     {
-        var cluster = new TestCluster(nodes, protocol: protocol);
+        var cluster = new TestCluster(nodes);
         cluster.StartAndFormRing();
         return cluster;
     }

@@ -1,4 +1,3 @@
-using Membership.Quorum;
 using Membership.Totem;
 using Xunit;
 
@@ -12,12 +11,10 @@ public sealed class QuestionTests
     private TestCluster _cluster = null!;   // Each test calls Form first.
     private uint[] _slots = [];
 
-    [Theory]
-    [InlineData(ProtocolVersions.V7, true)]
-    [InlineData(ProtocolVersions.V6, false)]
-    public void One_rotation_collects_all_answers_from_protocol_7(uint protocol, bool isCollected)
+    [Fact]
+    public void One_rotation_collects_all_answers()
     {
-        Form(nodes: 3, protocol);
+        Form(nodes: 3);
         var tokens = CountTokens();
 
         _cluster[1].Ask(_slots[0], "question"u8);
@@ -26,7 +23,7 @@ public sealed class QuestionTests
         _cluster[3].Send(_slots[2], "third"u8);
         Run(microseconds: 110);
 
-        Assert.Equal(isCollected, _cluster[1].GroupLog[^1] == "chat: 3.1 says third" && CountTokens() == tokens + 3);
+        Assert.Equal(("chat: 3.1 says third", tokens + 3), (_cluster[1].GroupLog[^1], CountTokens()));
         _cluster.RunFor(Second);
         Assert.All(_cluster.Nodes, static node => Assert.Equal(4, node.GroupMessageCount));
     }
@@ -95,9 +92,9 @@ public sealed class QuestionTests
     }
 
     /// <summary>Forms a ring with a member on each node, in which node 1 holds the idle token.</summary>
-    private void Form(int nodes, uint? protocol = null, int? nodeWithoutMember = null)
+    private void Form(int nodes, int? nodeWithoutMember = null)
     {
-        _cluster = new TestCluster(nodes, protocol: protocol);
+        _cluster = new TestCluster(nodes);
         _cluster.StartAndFormRing();
         _slots = [.. _cluster.Nodes.Select(node => node.Join(1, node.Id.Value == nodeWithoutMember ? "other" : "chat"))];
         _cluster.RunFor(Second);

@@ -10,16 +10,16 @@ namespace Membership.Node.Tests;
 /// <summary>A cluster of complete nodes that encrypt with real AES-GCM and record their events.</summary>
 internal sealed class TestCluster : IdealCluster<TestHost>
 {
-    public TestCluster(int nodes, TimeSpan? linkDown = null, uint? protocol = null) : base(nodes)
+    public TestCluster(int nodes, TimeSpan? linkDown = null) : base(nodes)
     {
-        for (var i = 0; i < nodes; i++) Nodes.Add(new TestHost(this, i, linkDown ?? TimeSpan.FromMilliseconds(600), protocol));
+        for (var i = 0; i < nodes; i++) Nodes.Add(new TestHost(this, i, linkDown ?? TimeSpan.FromMilliseconds(600)));
     }
 }
 
 /// <summary>The host of one node of a <see cref="TestCluster"/>.</summary>
 internal sealed class TestHost : IdealHost, INodeObserver
 {
-    public TestHost(TestCluster cluster, int position, TimeSpan linkDown, uint? protocol = null)
+    public TestHost(TestCluster cluster, int position, TimeSpan linkDown)
         : base(cluster, cluster.Table[position], cluster.Table)
     {
         Position = position;
@@ -32,7 +32,7 @@ internal sealed class TestHost : IdealHost, INodeObserver
             Keys = [new ClusterKey(1, true, [.. Enumerable.Range(0, 32).Select(i => (byte)i)])],
         };
         BuildProtocolStack(
-            links, new TotemOptions { Nodes = Table, Self = Id, LinkDownTimeout = linkDown }, Table, new AesGcmSuite(), position, protocol);
+            links, new TotemOptions { Nodes = Table, Self = Id, LinkDownTimeout = linkDown }, Table, new AesGcmSuite(), position);
     }
 
     public int Position { get; }
@@ -47,6 +47,8 @@ internal sealed class TestHost : IdealHost, INodeObserver
     public byte[]? LastTraceParent { get; private set; }
 
     public List<byte[]> HostMessages { get; } = [];
+
+    public List<NodeId> ObsoleteRivals { get; } = [];
 
     public long GroupMessageCount { get; private set; }
 
@@ -100,6 +102,8 @@ internal sealed class TestHost : IdealHost, INodeObserver
             $"{change.Group}: {change.Reason} +({FormatMembers(change.Joined)}) -({FormatMembers(change.Left)}) = "
             + $"({FormatMembers(change.Members)})");
     }
+
+    public void ObsoleteRivalFound(NodeId node) => ObsoleteRivals.Add(node);
 
     void INodeObserver.HostMessageReceived(NodeId from, ReadOnlySpan<byte> message) => HostMessages.Add(message.ToArray());
 

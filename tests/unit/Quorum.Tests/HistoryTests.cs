@@ -61,7 +61,7 @@ public sealed class HistoryTests(ITestOutputHelper output)
         new("witness lms", 3, o => o with { Witness = WitnessAlgorithm.LastManStanding, WitnessVotes = 2 }, false, false, 3),
         new("two nodes and a witness", 2, o => o with { Witness = WitnessAlgorithm.FiftyFiftySplit, WitnessVotes = 1 }, false, false, 2),
         new("upgrade, majority, changes", 3, o => o, true, false, 0, UpgradesFrom: ProtocolVersions.Oldest),
-        new("upgrade from version 6, changes", 3, o => o, true, false, 0, UpgradesFrom: ProtocolVersions.V6),
+        new("refusal of version 6, changes", 3, o => o, true, false, 0, UpgradesFrom: 6),
         new("upgrade, lost disks", 5, o => o, false, false, 2, UpgradesFrom: ProtocolVersions.Oldest),
         new(
             "upgrade, witness", 4, o => o with { Witness = WitnessAlgorithm.FiftyFiftySplit, WitnessVotes = 1 }, true, false, 0,

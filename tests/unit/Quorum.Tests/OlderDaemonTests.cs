@@ -18,10 +18,10 @@ public sealed class OlderDaemonTests
         ["last man standing"] = (3, static o => o with { Mode = QuorumMode.LastManStanding }),
     };
 
-    /// <summary>Each setup with a release that predates protocol versions, and with those of versions 3 and 4.</summary>
+    /// <summary>Each setup with a release that predates protocol versions, and with those of versions 3 to 6.</summary>
     public static IEnumerable<object[]> SetupsAndReleases =>
         from setup in Setups.Keys
-        from version in new uint[] { 0, 3, 4 }
+        from version in new uint[] { 0, 3, 4, 5, 6 }
         select new object[] { setup, version };
 
     public static TheoryData<string> SetupNames => [.. Setups.Keys];
@@ -69,6 +69,7 @@ public sealed class OlderDaemonTests
     [InlineData(0u)]
     [InlineData(3u)]
     [InlineData(4u)]
+    [InlineData(6u)]
     public void Node_without_saved_state_does_not_take_quorum_from_an_older_cluster(uint version)
     {
         var simulation = StartOlderCluster("majority", version);
@@ -100,6 +101,7 @@ public sealed class OlderDaemonTests
     [InlineData(0u, 2)]
     [InlineData(3u, 1)]
     [InlineData(4u, 1)]
+    [InlineData(6u, 1)]
     public void Only_one_node_of_a_pair_keeps_quorum_when_both_had_it_alone(uint version, int quorateNode)
     {
         var simulation = StartOlderCluster("pair without wait_for_all", version);
@@ -137,6 +139,7 @@ public sealed class OlderDaemonTests
     [InlineData(0u)]
     [InlineData(3u)]
     [InlineData(4u)]
+    [InlineData(6u)]
     public void Converted_majority_continues_beside_an_older_daemon_that_has_no_quorum(uint version)
     {
         var simulation = StartOlderCluster("majority", version);
@@ -164,7 +167,7 @@ public sealed class OlderDaemonTests
         simulation.GrantWitnessVotes(1, number: 1);
 
         AssertRefuses(upgraded, [.. simulation.Nodes.Skip(1)]);
-        Assert.Contains("protocol version below 5", upgraded.Core!.State.Reason, StringComparison.Ordinal);
+        Assert.Contains("protocol version below 7", upgraded.Core!.State.Reason, StringComparison.Ordinal);
         Assert.Same(record, upgraded.PersistedRecord);
         Assert.All(simulation.Nodes.Skip(1), static node => Assert.True(node.Core!.State is { IsQuorate: true, IsSynchronizing: true }));
 
@@ -219,16 +222,17 @@ public sealed class OlderDaemonTests
         AssertAllDecide(simulation, Previous);
     }
 
-    /// <summary>Node 3 brings the change. The previous release would return to version 4 by committing it.</summary>
+    /// <summary>Node 3 brings the change. The previous release would return to version 5 or 6 by committing it.</summary>
     [Theory]
-    [InlineData(4u, 3)]
-    [InlineData(4u, 2)]
-    [InlineData(3u, 3)]
+    [InlineData(5u, 3)]
+    [InlineData(5u, 2)]
+    [InlineData(6u, 3)]
+    [InlineData(6u, 2)]
     public void Change_left_pending_under_an_older_version_is_completed_only_after_all_members_are_upgraded(uint version, int previous)
     {
         var simulation = StartOlderCluster("majority", version);
         var record = simulation.Nodes[2].PersistedRecord!;
-        var change = record.Voting with { Number = record.Voting.Number + 1, Votes = [new Voter(new NodeId(1), 2)], ProtocolVersion = 4 };
+        var change = record.Voting with { Number = record.Voting.Number + 1, Votes = [new Voter(new NodeId(1), 2)] };
         simulation.Nodes[2].PersistedRecord = record with { Pending = [change] };
         for (var id = 1; id <= 3; id++) simulation.Install(id, Current);
         simulation.FormViews([1, 2], [3]);
@@ -248,47 +252,43 @@ public sealed class OlderDaemonTests
         Assert.Single(simulation.Nodes[0].PersistedRecord!.Voting.Votes);
     }
 
-    /// <summary>Release 0.2.0 does not run version 4, so it cannot return to it.</summary>
+    /// <summary>The switch to version 7 was pending on node 3, so committing it takes no member back.</summary>
     [Fact]
-    public void Change_left_pending_under_an_older_version_is_completed_beside_a_daemon_of_version_6()
+    public void Pending_switch_to_the_oldest_version_is_completed_beside_the_previous_release()
     {
-        var simulation = StartOlderCluster("majority", 4);
+        var simulation = StartOlderCluster("majority", 6);
         var record = simulation.Nodes[2].PersistedRecord!;
-        var change = record.Voting with { Number = record.Voting.Number + 1, Votes = [new Voter(new NodeId(1), 2)] };
+        var change = record.Voting with { Number = record.Voting.Number + 1, ProtocolVersion = Previous };
         simulation.Nodes[2].PersistedRecord = record with { Pending = [change] };
         simulation.Install(1, Current);
-        simulation.Install(2, ProtocolVersions.V6, isEarlierRelease: true);
-        simulation.Install(3, Current);
+        simulation.Install(2, Current);
+        simulation.Install(3, Previous, isEarlierRelease: true);
         simulation.FormViews([1, 2], [3]);
 
         Merge(simulation);
 
-        AssertAllDecide(simulation, ProtocolVersions.V6);
-        Assert.Single(simulation.Nodes[0].PersistedRecord!.Voting.Votes);
+        AssertAllDecide(simulation, Previous);
     }
 
     [Fact]
-    public void Cluster_of_three_releases_uses_the_version_of_the_oldest_one_that_remains()
+    public void Node_of_the_previous_release_is_outdated_in_a_cluster_that_has_switched()
     {
-        var simulation = StartOlderCluster("majority", ProtocolVersions.V5);
-        simulation.Install(1, Current);
-        simulation.Install(2, ProtocolVersions.V6, isEarlierRelease: true);
+        var simulation = StartOlderCluster("majority", Previous);
+        for (var id = 1; id <= 3; id++) simulation.Install(id, Current);
         Merge(simulation);
-        AssertAllDecide(simulation, ProtocolVersions.V5);
 
-        simulation.Install(3, Current);
+        simulation.Install(3, Previous, isEarlierRelease: true, losesDisk: true);
         Merge(simulation);
-        AssertAllDecide(simulation, ProtocolVersions.V6);
 
-        simulation.Install(2, Current);
-        Merge(simulation);
-        AssertAllDecide(simulation, Current);
+        Assert.Equal([true, true, false], simulation.Nodes.Select(static node => node.Core!.State.IsQuorate));
+        Assert.Equal([new NodeId(3)], simulation.Nodes[0].Core!.State.OutdatedMembers);
     }
 
     [Theory]
     [InlineData(0u)]
     [InlineData(3u)]
     [InlineData(4u)]
+    [InlineData(6u)]
     public void Conversion_keeps_votes_that_one_node_missed_and_survives_a_crash_before_it_is_saved_everywhere(uint version)
     {
         var simulation = StartOlderCluster("majority", version);
@@ -306,13 +306,13 @@ public sealed class OlderDaemonTests
         Assert.All(simulation.Nodes, static node => Assert.Equal(4UL, node.Core!.State.Votes));
     }
 
-    /// <summary>Starts a cluster of the previous release that node 1, with an even older one, keeps at version 4.</summary>
+    /// <summary>Starts a cluster of the previous release that node 1, with an even older one, keeps at version 6.</summary>
     private static QuorumSimulation StartUnswitchedCluster(string setup)
     {
-        var simulation = StartOlderCluster(setup, 4);
+        var simulation = StartOlderCluster(setup, 6);
         foreach (var node in simulation.Nodes.Skip(1)) simulation.Install(node.Id.Value, Previous, isEarlierRelease: true);
         Merge(simulation);
-        AssertAllDecide(simulation, 4);
+        AssertAllDecide(simulation, 6);
         return simulation;
     }
 

@@ -7,8 +7,9 @@ namespace Membership.Quorum.Tests;
 public sealed class RecordedTests
 {
     [Theory]
-    [InlineData(ProtocolVersions.V5)]
-    [InlineData(ProtocolVersions.V6)]
+    [InlineData(5)]
+    [InlineData(6)]
+    [InlineData(7)]
     public void Messages_and_records_match_the_bytes_of_the_release(uint version)
     {
         Voter[] voters = [new(new(1), 1), new(new(2), 1), new(new(3), 2), new(new(4), 1)];
@@ -27,7 +28,7 @@ public sealed class RecordedTests
         var voting = VotingConfiguration.Initial with { Number = 1, ProtocolVersion = version };
         foreach (var node in simulation.Nodes)
         {
-            node.SupportedProtocolVersion = version;
+            (node.SupportedProtocolVersion, node.IsEarlierRelease) = (version, true);
             node.PersistedRecord = new QuorumRecord(
                 1, [.. voters.Select(static voter => voter.Node)], voting with { VoterSet = new VoterSet(Options(node.Id), "") }, [], 0);
             simulation.Start(node);

@@ -94,8 +94,6 @@ internal sealed class SimulatedQuorumNode(QuorumSimulation world, NodeId id) : I
         if (losesDisk) PersistedRecord = null;
     }
 
-    public void LimitProtocolUpgrade(uint? highest) => Core?.LimitProtocolUpgrade(highest, this);
-
     public void RequestChange(QuorumChange change)
     {
         if (Core is null) return;
@@ -176,8 +174,9 @@ internal sealed class SimulatedQuorumNode(QuorumSimulation world, NodeId id) : I
         world.CheckAgreement(this);
     }
 
+    /// <summary>Release 0.1.0 runs versions 4 and 5. Releases 0.2.0 and 0.3.0 run those from 5 up to their own.</summary>
     private static QuorumOptions AsEarlierRelease(QuorumOptions options) =>
-        options with { OldestProtocolVersion = options.SupportedProtocolVersion is >= ProtocolVersions.V5 and var own ? own - 1 : 0 };
+        options with { OldestProtocolVersion = options.SupportedProtocolVersion switch { > 5 => 5, 5 => 4, _ => 0 } };
 
     private bool IsUnknownMessage(ReadOnlySpan<byte> payload) =>
         SupportedProtocolVersion == 0 && payload[0] == (byte)QuorumMessageKind.ProtocolVersion;

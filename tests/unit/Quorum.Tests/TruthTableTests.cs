@@ -10,6 +10,8 @@ namespace Membership.Quorum.Tests;
 /// </summary>
 public sealed class TruthTableTests(ITestOutputHelper output)
 {
+    private static readonly VoterSet UnusedFile = new(new QuorumOptions { Self = new(1), Voters = [new(new(1), 1)] }, "");
+
     private static readonly int NodesMax = SeedCount.Choose(brief: 6, deep: 7);
 
     /// <summary>
@@ -194,7 +196,7 @@ public sealed class TruthTableTests(ITestOutputHelper output)
     private static QuorumDecision Decide(
         QuorumOptions options, NodeId[] partition, Func<NodeId, QuorumRecord> recordOf, bool waits, bool fresh, bool witness)
     {
-        var record = QuorumReport.Merge([.. partition.Select(node => new QuorumReport(false, false, fresh, recordOf(node)))]);
+        var record = QuorumReport.Merge([.. partition.Select(node => new QuorumReport(false, false, fresh, recordOf(node), UnusedFile))]);
         var present = partition.Select(node => new PresentNode(node, waits && options.WaitForAll, false, fresh)).ToList();
         return QuorumRule.Decide(new QuorumInput(options, record, present, witness));
     }

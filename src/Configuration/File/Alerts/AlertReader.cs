@@ -11,8 +11,8 @@ internal sealed partial class AlertReader(string directory)
 
     private static readonly string[] TargetKeys = ["mail", "url", "command"];
 
-    /// <summary>The keys of a webhook that release 0.2.0 lacks.</summary>
-    private static readonly string[] FormatKeys = ["format", "routing_key", "ca_file"];
+    /// <summary>The keys that only a webhook has.</summary>
+    private static readonly string[] WebhookKeys = ["format", "routing_key", "ca_file", "headers"];
 
     /// <summary>The headers that describe the body or the connection, which the sender sets.</summary>
     private static readonly string[] ReservedHeaderPrefixes = ["Content-", "Transfer-Encoding", "Connection"];
@@ -31,12 +31,7 @@ internal sealed partial class AlertReader(string directory)
             var events = ReadEvents(map, target is AlertTarget.Webhook { Format: AlertFormat.Alertmanager or AlertFormat.PagerDuty });
             var (timeout, retryFor) = (map.ReadDuration("timeout"), map.ReadDuration("retry_for"));
             if (target is null) continue;
-            receivers.Add(new AlertReceiver(name, target, events, timeout, retryFor)
-            {
-                User = user,
-                IsNewerThanVersion6 = Array.Exists(FormatKeys, key => map.Find(key) is not null)
-                    || (map.Find("events") is not null && events.Contains(AlertKinds.IncidentEnded)),
-            });
+            receivers.Add(new AlertReceiver(name, target, events, timeout, retryFor) { User = user });
         }
 
         if (items.Count > AlertReceiver.CountMax)
@@ -48,7 +43,7 @@ internal sealed partial class AlertReader(string directory)
     {
         var format = map.ReadChoice(
             "format", AlertFormat.Json, [.. Enum.GetValues<AlertFormat>().Select(static each => ($"{each}".ToLowerInvariant(), each))]);
-        foreach (var key in FormatKeys.Append("headers").Where(key => map.Find(key) is not null && map.Find("url") is null))
+        foreach (var key in WebhookKeys.Where(key => map.Find(key) is not null && map.Find("url") is null))
             map.AddError(key, "applies only to url. Delete the line.");
         switch (Array.FindAll(TargetKeys, key => map.Find(key) is not null))
         {

@@ -86,9 +86,6 @@ public sealed record AlertReceiver(string Name, AlertTarget Target, IReadOnlyLis
     /// <summary>The format of a webhook. Other receivers have no choice.</summary>
     public AlertFormat Format => (Target as AlertTarget.Webhook)?.Format ?? AlertFormat.Json;
 
-    /// <summary>The file names a key or a kind of event that release 0.2.0 refuses.</summary>
-    public bool IsNewerThanVersion6 { get; init; }
-
     /// <summary>Returns a text that is equal for two receivers with equal settings. It contains secrets.</summary>
     public string FormatForComparison() => Describe(Target switch
     {

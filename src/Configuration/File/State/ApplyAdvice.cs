@@ -3,7 +3,6 @@ using Membership.V1;
 namespace Membership.Configuration;
 
 /// <summary>Words <see cref="ConfigurationState.HowToApply"/>, for the daemon and for <c>mbr</c>.</summary>
-/// <remarks>An older daemon reports no method, and gets the advice for a manual setup.</remarks>
 public static class ApplyAdvice
 {
     /// <summary>Returns the command that applies a file.</summary>

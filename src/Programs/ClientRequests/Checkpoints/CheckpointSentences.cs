@@ -18,7 +18,6 @@ public static class CheckpointSentences
         {
             CheckpointWaitReason.ViewChange => ("the membership is changing", "Try again."),
             CheckpointWaitReason.Quorum => ("this node has no quorum", "See mbr status."),
-            CheckpointWaitReason.Upgrade => ("the cluster does not use protocol version 6 yet", "Upgrade and start all nodes."),
             CheckpointWaitReason.TooManyRequests => ("too many requests are waiting on this node", "Send fewer at once."),
             CheckpointWaitReason.SerialLink => ("the request exceeds the budget of the serial link", "Repair the network, or send less."),
             CheckpointWaitReason.FirstTable =>

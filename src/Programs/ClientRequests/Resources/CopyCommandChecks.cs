@@ -32,14 +32,11 @@ public sealed class CopyCommandChecks(Func<NodeId, string> getNodeName)
     }
 
     /// <exception cref="RpcException">The statement that these nodes have stayed down does not allow the promotion.</exception>
-    public void CheckStatement(ResourceStatus role, NodeId node, IReadOnlyList<NodeId> stayedDown, uint protocolVersion)
+    public void CheckStatement(ResourceStatus role, NodeId node, IReadOnlyList<NodeId> stayedDown)
     {
         var (set, name) = (RequireManaged(role), role.Spec.Name);
-        var cause = BranchRule.CheckStatement(set, node, stayedDown) is { } refusal ? Describe(set, node, refusal)
-            : protocolVersion < ProtocolFeatures.StayedDown
-                ? $"--stayed-down needs cluster protocol version {ProtocolFeatures.StayedDown}, and not all nodes have been upgraded"
-            : null;
-        if (cause is not null) throw Refuse("PROMOTION_REFUSED", name, $"{name} cannot be promoted on {getNodeName(node)}: {cause}.");
+        if (BranchRule.CheckStatement(set, node, stayedDown) is { } refusal)
+            throw Refuse("PROMOTION_REFUSED", name, $"{name} cannot be promoted on {getNodeName(node)}: {Describe(set, node, refusal)}.");
     }
 
     /// <exception cref="RpcException">The copy must not be overwritten now.</exception>

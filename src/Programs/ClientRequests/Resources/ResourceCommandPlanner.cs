@@ -36,7 +36,7 @@ public sealed class ResourceCommandPlanner(IReadOnlyList<ResourceStatus> resourc
         List<Operation.ResourceCommand> commands = [];
         foreach (var follower in _groups.ListFollowers(head))
         {
-            // Older daemons record a move on a follower, where it has no effect but is still displayed.
+            // A stored table may have a move on a follower, where it has no effect but is still displayed.
             if (follower.MovedTo is not null) commands.Add(new(follower.Spec.Name, ResourceAction.Move, default));
         }
 
@@ -73,17 +73,14 @@ public sealed class ResourceCommandPlanner(IReadOnlyList<ResourceStatus> resourc
 
     /// <summary>Plans the stop of a copy that the cluster did not start.</summary>
     /// <exception cref="RpcException">There is none on the node, or it cannot be stopped alone.</exception>
-    public ResourceCommandPlan PlanUnmanagedStop(IReadOnlyList<ResourceStatus> named, NodeId node, uint protocolVersion)
+    public ResourceCommandPlan PlanUnmanagedStop(IReadOnlyList<ResourceStatus> named, NodeId node)
     {
         var name = named[0].Spec.ConfiguredName;
         if (named.FirstOrDefault(IsUnmanaged) is not { } resource)
             throw Refuse("NO_UNMANAGED_COPY", name, format($"no unmanaged copy of {name} is known on node {node}. See `mbr why {name}`."));
-        if (protocolVersion < ProtocolFeatures.LiveAdministration || resource.Spec.Replication is not null)
-        {
-            var cause = resource.Spec.Replication is null ? "not all nodes have been upgraded" : "it may be acting as a primary";
-            throw Refuse("STOP_BY_HAND", name, format($"{name} has to be stopped by hand on node {node}, because {cause}."));
-        }
-
+        if (resource.Spec.Replication is not null)
+            throw Refuse(
+                "STOP_BY_HAND", name, format($"{name} has to be stopped by hand on node {node}, because it may be acting as a primary."));
         if (resources.FirstOrDefault(each => each.Owner == node && each != resource
             && (each.IsRemoved || each.Claims.Intersect(resource.Claims).Any())) is { Spec.Name: var same })
             throw Refuse("RESOURCE_IN_USE", name, format($"what the probe finds on node {node} may be {same}. See `mbr why {same}`."));

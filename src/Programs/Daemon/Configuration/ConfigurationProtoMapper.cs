@@ -51,20 +51,13 @@ internal sealed class ConfigurationProtoMapper(ConfigurationDriver driver, ViewH
     {
         if (state.WaitReason.Length > 0) return state.WaitExplanation.Format(driver.Current.NameOf);
         if (state.Upcoming.Count > 0) return "the configuration change is in progress";
-        string[] old = [.. response.Files.Where(static file => file.State == Proto.NodeFileState.Old).Select(static file => file.Name)];
-        if (old.Length == 0)
-        {
-            var names = string.Join(
-                ", ", resources.NodesWithOtherConfiguration.Select(node => driver.Current.NameOf(node) ?? $"node {node}"));
-            var advice = ApplyAdvice.ForDifferingFiles(driver.Inspect().HowToApply);
-            return resources.ConfigurationDigest == 0
-                ? $"no resources are active, because the resources sections of {names} differ; {advice}"
-                : $"the resources section of {names} differs from the active one; {advice}";
-        }
-
-        return old.Length == 1
-            ? $"{old[0]} runs an older version that does not support configuration changes; upgrade it first"
-            : $"{string.Join(", ", old)} run an older version that does not support configuration changes; upgrade them first";
+        if (response.Files.FirstOrDefault(static file => file.State == Proto.NodeFileState.Old) is { } silent)
+            return $"{silent.Name} has not reported its configuration file";
+        var names = string.Join(", ", resources.NodesWithOtherConfiguration.Select(node => driver.Current.NameOf(node) ?? $"node {node}"));
+        var advice = ApplyAdvice.ForDifferingFiles(driver.Inspect().HowToApply);
+        return resources.ConfigurationDigest == 0
+            ? $"no resources are active, because the resources sections of {names} differ; {advice}"
+            : $"the resources section of {names} differs from the active one; {advice}";
     }
 
     private Proto.NodeFile ToNodeFile(

@@ -183,7 +183,7 @@ internal sealed class ConfigurationReloader(
         var file = readFile();
         if (file.Configuration is { } read
             && (CheckNodeIdsUnchanged(read, members) ?? CheckWitnessChange(read, members) ?? CheckResources(read, resources)
-                ?? ProtocolVersionCheck.Check(read, Offered, quorum, Current.GetDisplayName)) is { } error)
+                ?? ProtocolVersionCheck.OfThisRelease.Check(read, Offered, quorum, Current.GetDisplayName)) is { } error)
             file = new ConfigurationResult(null, [error], file.Warnings);
         var response = new Proto.ReloadResponse();
         response.Mistakes.Add(file.Errors.Select(ToProtoError));

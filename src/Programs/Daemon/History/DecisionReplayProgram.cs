@@ -27,7 +27,7 @@ internal static class DecisionReplayProgram
         if (DecisionReplay.CountSkippedViews(file.Steps) is > 0 and var skipped)
             output.WriteLine(
                 $"Skipped the resource decisions of {Plural.Format(skipped, "view")} under a protocol version below "
-                + $"{ProtocolVersions.Oldest}.");
+                + $"{ProtocolVersions.Oldest}. To check them, replay the file with version {file.Header.Version}, which recorded it.");
         if (difference is null)
         {
             output.WriteLine(

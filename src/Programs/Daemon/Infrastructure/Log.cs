@@ -198,7 +198,7 @@ internal static partial class Log
 
     [LoggerMessage(EventId = 2002, Level = LogLevel.Error, Message =
         "node {Self}: refusing to work with an older daemon: {Reason}. This node has no quorum while both run. "
-        + "Upgrade through release 0.1.0, or stop and upgrade all nodes (mbr status has the steps)")]
+        + "Upgrade through release 0.3.0, or stop and upgrade all nodes (mbr status has the steps)")]
     public static partial void OlderDaemonRefused(ILogger logger, string self, string reason);
 
     [LoggerMessage(EventId = 6012, Level = LogLevel.Error, Message =

@@ -34,8 +34,6 @@ internal sealed class OutputExchange(DaemonContext node, MemberMessages messages
         var quorum = node.QuorumHistory.Current?.State;
         if (quorum?.Members.Any(member => member.Node == source.Node && member.IsPresent) != true)
             return new() { Error = "that node is not a member" };
-        if (quorum.ProtocolVersion < ProtocolFeatures.HostMessages)
-            return new() { Error = "other nodes can read it only after all nodes have been upgraded" };
         return await AskAsync(source.Node, question);
     }
 
@@ -64,7 +62,7 @@ internal sealed class OutputExchange(DaemonContext node, MemberMessages messages
             var message = new MemberMessage { To = other.Value, Number = number, OutputQuestion = question };
             return await MemberMessages.SendAsync(node.Host, message, limit.Token)
                 ? await answer.Task.WaitAsync(limit.Token)
-                : new() { Error = "the membership is changing, or a member runs an older release" };
+                : new() { Error = "the membership is changing, or a member does not run the cluster's protocol version" };
         }
         catch (OperationCanceledException)
         {

@@ -4,10 +4,7 @@ using Membership.V1;
 
 namespace Membership.Daemon.Problems;
 
-/// <summary>
-/// Stores the list of hidden problems in the state directory, so that it survives a restart of all daemons. Older daemon versions ignore
-/// the file.
-/// </summary>
+/// <summary>Stores the list of hidden problems in the state directory, so that it survives a restart of all daemons.</summary>
 /// <param name="directory">The state directory.</param>
 /// <param name="onDiskError">Called when a write fails. The hidden problems then reappear after a restart of all daemons.</param>
 internal sealed class HiddenProblemsFile(string directory, Action onDiskError)

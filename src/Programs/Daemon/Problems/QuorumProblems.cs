@@ -9,10 +9,7 @@ namespace Membership.Daemon.Problems;
 /// <summary>Detects loss of quorum and the conditions that put quorum at risk.</summary>
 internal static class QuorumProblems
 {
-    /// <summary>
-    /// How long an upgrade that no older daemon blocks must wait before it is listed. A daemon holds back the newest protocol version until
-    /// its keeper has connected, so every upgrade waits for a moment.
-    /// </summary>
+    /// <summary>How long an upgrade that only absent nodes block must wait before it is listed. They may be restarting.</summary>
     private static readonly TimeSpan UpgradeListedAfter = TimeSpan.FromSeconds(10);
 
     /// <summary>Returns the ring, quorum, upgrade and witness problems.</summary>
@@ -83,7 +80,7 @@ internal static class QuorumProblems
             quorum.IsSynchronizing
                 ? "Stop all nodes together, upgrade them and start them again. Or reinstall the older release on every upgraded node, and "
                     + $"upgrade node by node once the cluster runs protocol version {ProtocolVersions.Oldest}, for which all nodes must "
-                    + "be present and run release 0.1.0. An older release may fence a node that is stopped alone. "
+                    + "be present and run release 0.3.0. An older release may fence a node that is stopped alone. "
                     + "See the manual's page on upgrading."
                 : $"Stop the daemon on {older}, and upgrade it before it starts again.")
         { IsObservedLocally = true };
@@ -96,8 +93,7 @@ internal static class QuorumProblems
             ProblemKind.UpgradeIncomplete, facts.Configuration.ClusterName, $"Upgrade: {status}.",
             "Upgrade all nodes to the same version.");
         if (quorum.OutdatedMembers.Count > 0) return problem with { Level = ProblemLevel.Warning };
-        if (quorum.HasOlderDaemon || quorum.NodesBlockingUpgrade.Count == 0) return problem;
-        problem = problem with { ListedAfter = UpgradeListedAfter };
+        if (quorum.NodesBlockingUpgrade.Count == 0) return problem;
         if (quorum.Members.Any(member => member.IsPresent && quorum.NodesBlockingUpgrade.Contains(member.Node))) return problem;
 
         // Nothing is known about the versions of absent nodes. This may be a new cluster that an operator started without them.
@@ -106,6 +102,7 @@ internal static class QuorumProblems
         {
             Text = $"The cluster enables its newest protocol version when all nodes are present. It is waiting for {absent}.",
             NextStep = $"Start {absent} with the same version as the other nodes.",
+            ListedAfter = UpgradeListedAfter,
         };
     }
 

@@ -129,7 +129,7 @@ internal sealed class ResourceApi(
         NodeId[] stayedDown = [.. request.StayedDown.Distinct().Select(FindNode).Order()];
         if (stayedDown.Length > 0 && request.LoseWrites)
             throw ApiErrors.InvalidArgument("RESOURCE_ACTION", "stayed_down and lose_writes exclude each other");
-        if (stayedDown.Length > 0) _copyChecks.CheckStatement(role, node, stayedDown, getQuorum()?.ProtocolVersion ?? 0);
+        if (stayedDown.Length > 0) _copyChecks.CheckStatement(role, node, stayedDown);
         else _copyChecks.CheckPromotion(role, node, request.LoseWrites);
         var known = await operations.SubmitAsync(
             new Operation.Promote(request.Name, node, request.LoseWrites) { StayedDown = stayedDown },
@@ -245,7 +245,7 @@ internal sealed class ResourceApi(
         switch (action)
         {
             case ResourceAction.Move: return planner.PlanMove(named[0], node);
-            case ResourceAction.StopUnmanaged: return planner.PlanUnmanagedStop(named, node, getQuorum()?.ProtocolVersion ?? 0);
+            case ResourceAction.StopUnmanaged: return planner.PlanUnmanagedStop(named, node);
             case ResourceAction.Restart: return planner.PlanRestart(named);
             default: return new ResourceCommandPlan([new(name, action, node)]);
         }

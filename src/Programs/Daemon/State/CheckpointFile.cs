@@ -24,7 +24,6 @@ internal sealed class CheckpointFile(string directory)
     private static readonly StateFileFormat<StoredCheckpoints> FormatWithLog = CreateFormat("MBRCHKP2");
 
     private readonly CheckpointLog _log = new(SlotCount * SlotBytes);
-    private volatile bool _mayAddLog;
     private bool _hasLog;
     private ulong _generation;
     private ulong _slotGeneration;
@@ -34,9 +33,6 @@ internal sealed class CheckpointFile(string directory)
     private CheckpointTable? _written;
 
     public string Path { get; } = System.IO.Path.Join(directory, "checkpoints");
-
-    /// <summary>Allows the log, once release 0.2.0, which cannot read it, refuses the state directory. Callable from any thread.</summary>
-    public void AllowLog() => _mayAddLog = true;
 
     /// <summary>Returns the newest table, or null if there is no file.</summary>
     /// <exception cref="IOException">The file is unreadable. The next write replaces it.</exception>
@@ -115,7 +111,7 @@ internal sealed class CheckpointFile(string directory)
     private void Overwrite(SafeFileHandle file, StoredCheckpoints stored)
     {
         _written = null;   // a repetition must replace what this attempt leaves in the slots
-        if (!_hasLog && _mayAddLog && DiskSpace.GetFreeBytes(directory) >= FreeBytesToCreateMin)
+        if (!_hasLog && DiskSpace.GetFreeBytes(directory) >= FreeBytesToCreateMin)
         {
             _log.Allocate(file);
             Sync(file);

@@ -75,7 +75,6 @@ internal sealed class StateDirectory : INodeStateStore, IDisposable
         QuorumRecord = LoadQuorumRecord(acceptNewIdentity);
         Tables = LoadTables(acceptNewIdentity);
         _checkpointFile = new CheckpointFile(directory.Path);
-        if (QuorumRecord is not null) OnQuorumRecordDurable(QuorumRecord);
         (Checkpoints, AreCheckpointsDamaged) = LoadCheckpoints();
         _thread = new PersistenceThread(_onWriteFailed);
         (_quorumRecordWriter, _tableWriter) =
@@ -127,14 +126,7 @@ internal sealed class StateDirectory : INodeStateStore, IDisposable
 
     public void Request(ulong upTo, IPersistenceResultSink sink) => _thread.Enqueue(() => ReserveAndNotify(upTo, sink), sink);
 
-    public void Persist(QuorumRecord record, IPersistenceResultSink sink) => _quorumRecordWriter.Write(
-        record,
-        written =>
-        {
-            OnQuorumRecordDurable(written);
-            sink.QuorumPersisted(written);
-        },
-        sink);
+    public void Persist(QuorumRecord record, IPersistenceResultSink sink) => _quorumRecordWriter.Write(record, sink.QuorumPersisted, sink);
 
     public void Persist(PersistedTableState record, IPersistenceResultSink sink) => _tableWriter.Write(record, sink.TablesPersisted, sink);
 
@@ -234,12 +226,6 @@ internal sealed class StateDirectory : INodeStateStore, IDisposable
             AddWarning($"{failure.Message}. The node starts without checkpoints, and takes them from the other nodes. Check the disk.");
             return (null, true);
         }
-    }
-
-    /// <summary>A node can be downgraded until its disk has the new protocol version. Its checkpoints must stay readable so long.</summary>
-    private void OnQuorumRecordDurable(QuorumRecord record)
-    {
-        if (record.Voting.ProtocolVersion >= ProtocolFeatures.CheckpointLog) _checkpointFile.AllowLog();
     }
 
     private void EnsureSupported(uint protocolVersion)

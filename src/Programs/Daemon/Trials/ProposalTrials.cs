@@ -22,8 +22,6 @@ internal sealed class ProposalTrials(DaemonContext node, ResourceHistory resourc
 
     private IReadOnlyList<ResourceStatus> Active => resources.Current?.State.Resources ?? [];
 
-    private bool TriesChecks => node.QuorumHistory.Current?.State.ProtocolVersion >= ProtocolFeatures.CheckTrials;
-
     /// <summary>Returns why this node's keeper would refuse a new mount point, or null.</summary>
     public async Task<string?> FindRefusalAsync(ClusterConfiguration file, CancellationToken cancellationToken) =>
         await keeper.TryMountPointsAsync(TrialSelection.ListNewMounts(Active, file.Resources, node.LocalNodeId), file, cancellationToken)
@@ -35,7 +33,6 @@ internal sealed class ProposalTrials(DaemonContext node, ResourceHistory resourc
     public async Task<IReadOnlyList<FailedTrial>> TryChecksAsync(
         ClusterConfiguration file, BundleContent content, CancellationToken cancellationToken)
     {
-        if (!TriesChecks) return [];
         var own = TrialSelection.ListNewChecks(Active, file.Resources).Where(each => each.Owner == node.LocalNodeId)
             .Select(static each => each.Spec).ToLookup(spec => SecretReferences.ListFiles(spec.Settings).Any(IsArriving));
         var deferred = own[true].Select(static spec => new FailedTrial(spec.Name, "it cannot be tried before its secret is installed"));
@@ -52,11 +49,9 @@ internal sealed class ProposalTrials(DaemonContext node, ResourceHistory resourc
 
     /// <summary>Returns the preview's warnings about the new checks.</summary>
     /// <param name="findings">The members' findings in the dry run, or null if there was none.</param>
-    public IEnumerable<string> ListWarnings(ClusterConfiguration file, IReadOnlyDictionary<NodeId, BundleFindings>? findings) =>
-        !TriesChecks && TrialSelection.ListNewChecks(Active, file.Resources).Any()
-            ? ["Until all nodes are upgraded, a new health check takes effect without a trial."]
-            : from member in findings ?? Enumerable.Empty<KeyValuePair<NodeId, BundleFindings>>()
-              from failed in member.Value.FailedChecks
-              select $"The new health check of {failed.Name} has not passed on {node.CurrentConfiguration.GetDisplayName(member.Key)}: "
-                  + $"{failed.Reason}. It takes effect only when it passes, and any previous check stays until then.";
+    public IEnumerable<string> ListWarnings(IReadOnlyDictionary<NodeId, BundleFindings>? findings) =>
+        from member in findings ?? Enumerable.Empty<KeyValuePair<NodeId, BundleFindings>>()
+        from failed in member.Value.FailedChecks
+        select $"The new health check of {failed.Name} has not passed on {node.CurrentConfiguration.GetDisplayName(member.Key)}: "
+            + $"{failed.Reason}. It takes effect only when it passes, and any previous check stays until then.";
 }

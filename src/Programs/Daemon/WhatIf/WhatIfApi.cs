@@ -186,7 +186,7 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceHistory resourceStat
         response.Notes.Add(fenced.Select(static wait => wait.Note));
         response.Notes.Add(DescribeRefusedMoves(after, scenario).Select(node.QuorumFormatter.Format));
         response.Notes.Add(FailedStopRisk.Describe(known.State, after, members).Select(node.QuorumFormatter.Format));
-        var kept = DescribeRefusedStops(known.State, after).Concat(change?.ListNotes(now.ProtocolVersion) ?? []);
+        var kept = DescribeRefusedStops(known.State, after).Concat(change?.ListNotes() ?? []);
         response.ResourceNotes.Add(kept.Select(node.QuorumFormatter.Format));
         response.Notes.Add(response.ResourceNotes);
         var unaffected = scenario.HasOnlyCommands && forecast is not null

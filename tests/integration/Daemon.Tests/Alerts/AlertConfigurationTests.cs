@@ -1,8 +1,5 @@
 using System.Text;
 using Membership.Configuration;
-using Membership.Daemon.Configuration.Review;
-using Membership.Links;
-using Membership.Quorum;
 
 namespace Membership.Daemon.Tests.Alerts;
 
@@ -94,29 +91,6 @@ public sealed class AlertConfigurationTests
 
         Assert.NotNull(result.Configuration);
         Assert.Equal(isMissing, result.Warnings.Any(static each => each is { Path: "alerts[1].command[0]", Line: 4 }));
-    }
-
-    [Fact]
-    public void First_receiver_is_refused_with_the_names_of_the_old_nodes()
-    {
-        var (without, with) = (Parse(""), Parse("{ name: a, mail: root }"));
-        var mixed = new QuorumState(null, true, 2, 2, 3, default!, [], 1, false, false, default)
-        {
-            ProtocolVersion = ProtocolVersions.V5,
-            NodesBlockingUpgrade = [new NodeId(2), new NodeId(3)],
-        };
-
-        Assert.EndsWith("upgrade or start n2 and n3.", Check(with, mixed)?.Text, StringComparison.Ordinal);
-        Assert.Null(Check(without, mixed));
-        Assert.Null(Check(with, mixed with { ProtocolVersion = ProtocolVersions.V6 }));
-        Assert.All(
-            (string[])["url: \"http://h\", format: json", "url: \"https://h\", ca_file: ca.pem", "mail: root, events: [incident-ended]"],
-            keys => Assert.Contains(
-                "version 7", Check(Parse($"{{ name: a, {keys} }}"), mixed with { ProtocolVersion = ProtocolVersions.V6 })?.Text,
-                StringComparison.Ordinal));
-
-        ConfigurationError? Check(ClusterConfiguration file, QuorumState quorum) =>
-            ProtocolVersionCheck.Check(file, without, quorum, static node => $"n{node}");
     }
 
     private static ConfigurationResult Read(string receivers) =>

@@ -1,27 +1,18 @@
 using System.Text;
 using Membership.Configuration;
-using Membership.Daemon.Configuration.Review;
-using Membership.Links;
-using Membership.Quorum;
 
 namespace Membership.Daemon.Tests.Configuration;
 
-/// <summary>Tests the key <c>conflict_check</c> beside older nodes.</summary>
+/// <summary>Tests the key <c>conflict_check</c>.</summary>
 public sealed class ConflictCheckKeyTests
 {
     [Fact]
-    public void Only_false_changes_the_settings_and_needs_version_7()
+    public void Only_false_changes_the_settings()
     {
-        var (plain, on, off) = (Parse(""), Parse(", conflict_check: true"), Parse(", conflict_check: false"));
-        var mixed = new QuorumState(null, true, 2, 2, 3, default!, [], 1, false, false, default)
-        {
-            ProtocolVersion = ProtocolVersions.V6,
-            NodesBlockingUpgrade = [new NodeId(2)],
-        };
+        var (on, off) = (Parse(", conflict_check: true"), Parse(", conflict_check: false"));
 
         Assert.Equal("""{"address":"10.0.0.100/24"}""", on.Resources[0].Settings);
-        Assert.Null(ProtocolVersionCheck.Check(on, plain, mixed, static node => $"n{node}"));
-        Assert.Equal("resources.web.conflict_check", ProtocolVersionCheck.Check(off, plain, mixed, static node => $"n{node}")?.Path);
+        Assert.NotEqual(on.Resources[0].Settings, off.Resources[0].Settings);
     }
 
     private static ClusterConfiguration Parse(string keys)

@@ -31,15 +31,6 @@ public sealed class NodeCommandTests
         Assert.Equal("""{"stopped":["/bin/down"],"is_detached":true}""", ReadResources("stopped: [/bin/down], wait: false")[1].Settings);
 
     [Theory]
-    [InlineData("stopped: [/bin/down], wait: false", "/bin/true", null)]
-    [InlineData(Standby, "/bin/true", "resources.notify.on_standby")]
-    [InlineData("faulted: [/bin/fault], wait: false", "/bin/true", "resources.notify.faulted")]
-    [InlineData("started: [/bin/up], run_on: n1", "/bin/true", "resources.notify.run_on")]
-    [InlineData("started: [/bin/up]", "{ command: [/bin/true], run_on: n1 }", "resources.ip.probes")]
-    public void Key_that_needs_protocol_version_7_is_found(string hook, string probe, string? path) =>
-        Assert.Equal(path, NodeCommandKeys.FindFirst(Assert.IsType<ClusterConfiguration>(Read(hook, probe).Configuration)));
-
-    [Theory]
     [InlineData(1, false)]
     [InlineData(2, true)]
     public void Hook_has_its_commands_and_prerequisites_only_on_its_nodes(ushort node, bool isListed)

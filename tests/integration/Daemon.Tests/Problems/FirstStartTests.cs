@@ -43,11 +43,10 @@ public sealed class FirstStartTests
         var quorum = await WaitForDecisionAsync(daemons) with { IsQuorate = true, Epoch = 1 };
         Problem Detect(QuorumState state) => Assert.Single(QuorumProblems.Detect(new ProblemFactsBuilder(3) { Quorum = state }.Facts));
 
-        var keeperConnecting = Detect(quorum with { NodesBlockingUpgrade = [NodeIdAt(1)] });
-        var olderDaemon = Detect(quorum with { NodesBlockingUpgrade = [NodeIdAt(1)], HasOlderDaemon = true });
+        var olderDaemon = Detect(quorum with { NodesBlockingUpgrade = [NodeIdAt(1)] });
         var neverJoined = Detect(quorum with { NodesBlockingUpgrade = [NodeIdAt(2)] });
 
-        Assert.Equal((true, false), (keeperConnecting.ListedAfter > TimeSpan.Zero, olderDaemon.ListedAfter > TimeSpan.Zero));
+        Assert.Equal((true, false), (neverJoined.ListedAfter > TimeSpan.Zero, olderDaemon.ListedAfter > TimeSpan.Zero));
         Assert.DoesNotContain("upgrade", neverJoined.Text + neverJoined.NextStep, StringComparison.OrdinalIgnoreCase);
         Assert.Contains("waiting for n3", neverJoined.Text, StringComparison.Ordinal);
     }

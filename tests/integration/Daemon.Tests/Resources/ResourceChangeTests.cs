@@ -2,7 +2,6 @@ using Membership.Daemon.Configuration.Review;
 using Membership.Failover;
 using Membership.Failover.Tests;
 using Membership.Links;
-using Membership.Quorum;
 
 namespace Membership.Daemon.Tests.Resources;
 
@@ -56,7 +55,7 @@ public sealed class ResourceChangeTests
         var cluster = FailoverTestCluster.CreateFormed(3, active);
         var next = ResourceSpecParser.Parse("data device=/dev/a:/a; db unit=db with=data; web unit=web with=db; ip type=ip with=db");
 
-        Assert.Equal(note, new ResourceChange(cluster[1].Failover.State, next).ListNotes(ProtocolVersions.Newest).Select(each =>
+        Assert.Equal(note, new ResourceChange(cluster[1].Failover.State, next).ListNotes().Select(each =>
             each.ToString()).SingleOrDefault());
     }
 }

@@ -1,10 +1,9 @@
 using Membership.Checkpoints;
 using Membership.Daemon.State;
-using Membership.Quorum;
 
 namespace Membership.Daemon.Tests.State;
 
-/// <summary>Tests the log of the checkpoint file: its cost, torn writes, damage and downgrades.</summary>
+/// <summary>Tests the log of the checkpoint file: its cost, torn writes and damage.</summary>
 public sealed class CheckpointLogTests : IDisposable
 {
     private const int Page = CheckpointLog.PageBytes;
@@ -83,24 +82,20 @@ public sealed class CheckpointLogTests : IDisposable
         Assert.Throws<IOException>(() => OpenFile().Read());
     }
 
-    [Theory]
-    [InlineData(ProtocolVersions.V6, false)]
-    [InlineData(ProtocolVersions.V7, true)]
-    public async Task The_file_keeps_its_earlier_format_while_the_node_can_be_downgraded(uint version, bool hasLog)
+    [Fact]
+    public async Task A_file_without_a_log_gets_one_at_the_next_write()
     {
-        var sink = new RecordingReservationSink();
-        using (var state = _directory.Open())
-            state.Persist(QuorumRecord.Empty with { Voting = QuorumRecord.Empty.Voting with { ProtocolVersion = version } }, sink);
         for (var write = 0; write < 2; write++)
         {
             using var state = _directory.Open();
-            state.Persist(Put("a", 8), sink = new RecordingReservationSink());
+            var sink = new RecordingReservationSink();
+            state.Persist(Put("a", 8), sink);
             await sink.CheckpointsStored.Task.WaitAsync(TimeSpan.FromSeconds(30));
         }
 
         var bytes = await File.ReadAllBytesAsync(FilePath);
-        Assert.Equal(hasLog, bytes.Length > LogOffset);
-        Assert.Equal(!hasLog, bytes.AsSpan(CheckpointFile.SlotBytes + sizeof(uint)).StartsWith("MBRCHKP1"u8));
+        Assert.True(bytes.Length > LogOffset);
+        Assert.True(bytes.AsSpan(CheckpointFile.SlotBytes + sizeof(uint)).StartsWith("MBRCHKP2"u8));
     }
 
     public void Dispose() => _directory.Dispose();
@@ -148,12 +143,7 @@ public sealed class CheckpointLogTests : IDisposable
         File.WriteAllBytes(FilePath, after);
     }
 
-    private CheckpointFile OpenFile()
-    {
-        var file = new CheckpointFile(_directory.Path);
-        file.AllowLog();
-        return file;
-    }
+    private CheckpointFile OpenFile() => new(_directory.Path);
 
     private StoredCheckpoints Put(string name, int bytes)
     {

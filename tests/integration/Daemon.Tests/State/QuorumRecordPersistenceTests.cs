@@ -64,8 +64,9 @@ public sealed class QuorumRecordPersistenceTests
     [InlineData(2)]
     [InlineData(3)]
     [InlineData(4)]
-    [InlineData(ProtocolVersions.V5)]
-    [InlineData(ProtocolVersions.V6)]
+    [InlineData(5)]
+    [InlineData(6)]
+    [InlineData(7)]
     public void Directory_of_each_supported_protocol_version_opens(uint version)
     {
         using var temporary = new TemporaryStateDirectory();

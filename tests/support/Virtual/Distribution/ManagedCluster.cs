@@ -65,7 +65,6 @@ internal sealed class ManagedCluster
             _files.Add(bundle.Digest, file);
             _world.WriteTraceLine(host, $"applies {bundle.Digest[..8]} as version {number}");
             Checker.OnApplyBegan(host, file.Version);
-            if (node.Quorum.ProtocolVersion < ProtocolFeatures.CheckedChanges) kind = ApplyKind.Commit;
             if (kind != ApplyKind.Commit) Checker.ForbidCommit(bundle.Digest);
             var members = node.View?.Members.Count;
             var proposal = new BundleProposal(file.Version, bundle)

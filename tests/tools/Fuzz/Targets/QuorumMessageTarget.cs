@@ -16,6 +16,14 @@ internal sealed class QuorumMessageTarget : FuzzTarget, IQuorumEffects
     private static readonly ViewMember[] Members = [new(new NodeId(1), 11), new(new NodeId(2), 22), new(new NodeId(3), 33)];
     private static readonly RingId Ring = new(new NodeId(1), 4, 11);
 
+    private static readonly QuorumOptions Options = new()
+    {
+        Self = new NodeId(1),
+        Voters = [.. Members.Select(member => new Voter(member.Node, 1))],
+        Witness = WitnessAlgorithm.LastManStanding,
+        WitnessVotes = 2,
+    };
+
     private QuorumNode _node = null!; // set by ResetState
     private QuorumNode _nodeAwaitingReports = null!;
 
@@ -25,7 +33,7 @@ internal sealed class QuorumMessageTarget : FuzzTarget, IQuorumEffects
 
     public override IReadOnlyList<string> ExpectedOutcomes { get; } = ["understood", "of another ring", "malformed"];
 
-    public override int MaxInputBytes => 512;
+    public override int MaxInputBytes => 1024;
 
     public override bool IsStateful => true;
 
@@ -44,9 +52,9 @@ internal sealed class QuorumMessageTarget : FuzzTarget, IQuorumEffects
         })
         {
             yield return CreateSeed(
-                $"report-{name}", 2, QuorumMessageKind.Report, Ring, writer => WritePlainReport(writer, WasQuorateFlag, record));
+                $"report-{name}", 2, QuorumMessageKind.Report, Ring, writer => WriteReport(writer, WasQuorateFlag, record));
             yield return CreateSeed($"report-{name}-waiting", 130, QuorumMessageKind.Report, Ring, writer =>
-                WritePlainReport(writer, WaitsForAllFlag | IsFreshFlag, record));
+                WriteReport(writer, WaitsForAllFlag | IsFreshFlag, record));
         }
 
         foreach (var kind in Enum.GetValues<ProposalKind>())
@@ -122,30 +130,23 @@ internal sealed class QuorumMessageTarget : FuzzTarget, IQuorumEffects
         var writer = new StateWriter();
         writer.WriteByte((byte)QuorumMessageKind.Report);
         writer.WriteRingId(Ring);
-        WritePlainReport(writer, IsFreshFlag, QuorumRecord.Empty);
+        WriteReport(writer, IsFreshFlag, QuorumRecord.Empty);
         foreach (var member in Members)
             _node.OnMessage(
                 default, new Delivery(Ring, new Seq(1), 0, member.Node, member.Incarnation, 1, DeliveryLevel.Agreed, 1), writer.ToArray(),
                 this);
     }
 
-    /// <summary>Writes a report without voter sets, which the product reads but never sends.</summary>
-    private static void WritePlainReport(StateWriter writer, byte flags, QuorumRecord record)
+    private static void WriteReport(StateWriter writer, byte flags, QuorumRecord record)
     {
         writer.WriteByte(flags);
         writer.WriteQuorumRecord(record);
+        writer.WriteVoterSets(record, new VoterSet(Options, ""));
     }
 
     private QuorumNode CreateNode()
     {
-        var node = new QuorumNode(
-            new QuorumOptions
-            {
-                Self = new NodeId(1),
-                Voters = [.. Members.Select(member => new Voter(member.Node, 1))],
-                Witness = WitnessAlgorithm.LastManStanding,
-                WitnessVotes = 2,
-            }, 11, null);
+        var node = new QuorumNode(Options, 11, null);
         node.OnView(default, new View(ViewId.Regular(Ring), Members, null, Members, []), this);
         return node;
     }

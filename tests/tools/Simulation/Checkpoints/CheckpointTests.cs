@@ -38,13 +38,10 @@ public sealed class CheckpointTests
         Assert.All(Hosts, static host => Assert.Null(host.Node?.Checkpoints.GetStatus(host.LocalTime)));
     }
 
-    [Theory]
-    [InlineData(ProtocolVersions.V6, CheckpointOutcome.Done)]
-    [InlineData(ProtocolVersions.V7, CheckpointOutcome.Conflict)]
-    public void A_repeated_creation_does_not_undo_a_deletion_once_all_nodes_are_upgraded(uint version, CheckpointOutcome expected)
+    [Fact]
+    public void A_repeated_creation_does_not_undo_a_deletion()
     {
         _cluster = new CheckpointCluster(new SimulatedClusterOptions { NodeCount = 3 });
-        Hosts[2].SupportedProtocolVersion = version;
         Then(_cluster.StartAll);
         var creation = new CheckpointRequest(CheckpointAction.Put, "a") { WriteId = 7 };
         CheckpointCluster.Ask(_cluster.World, Hosts[0], creation);
@@ -53,21 +50,7 @@ public sealed class CheckpointTests
         _cluster.CutPower();
         Then(_cluster.StartAll);
 
-        Assert.Equal(expected, CheckpointCluster.Ask(_cluster.World, Hosts[2], creation).Outcome);
-    }
-
-    [Fact]
-    public void Checkpoints_wait_for_the_end_of_a_rolling_upgrade()
-    {
-        _cluster = new CheckpointCluster(new SimulatedClusterOptions { NodeCount = 3 });
-        Hosts[2].SupportedProtocolVersion = ProtocolVersions.V5;
-        Then(_cluster.StartAll);
-        AssertWaits(Put(0, 1), CheckpointWaitReason.Upgrade, 2);
-
-        Hosts[2].Crash();
-        Hosts[2].SupportedProtocolVersion = ProtocolVersions.V6;
-        Then(_cluster.StartAll);
-        Write(0, 1);
+        Assert.Equal(CheckpointOutcome.Conflict, CheckpointCluster.Ask(_cluster.World, Hosts[2], creation).Outcome);
     }
 
     [Theory]

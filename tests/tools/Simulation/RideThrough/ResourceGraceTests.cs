@@ -1,5 +1,4 @@
 using Membership.Failover;
-using Membership.Quorum;
 using Membership.Simulation.Maintenance;
 using Membership.Virtual;
 using Xunit;
@@ -68,25 +67,6 @@ public sealed class ResourceGraceTests
     {
         var owner = Start();
         foreach (var host in _cluster.Hosts.Where(host => host != owner)) host.DiskLatency = 1000 * Second;
-        _cluster.Submit(Script, ResourceAction.Restart);
-        _cluster.Settle("the restart");
-
-        AssertKilledWithLease(owner);
-    }
-
-    [Fact]
-    public void Grace_does_not_apply_while_a_daemon_is_too_old()
-    {
-        _cluster.Hosts[2].SupportedProtocolVersion = ProtocolVersions.Oldest;
-
-        AssertKilledWithLease(Start());
-    }
-
-    [Fact]
-    public void Grace_does_not_apply_under_a_keeper_that_is_too_old()
-    {
-        var owner = Start();
-        owner.Node?.SetKeeperCanSuspend(true, hasTimedPolicies: false);
         _cluster.Submit(Script, ResourceAction.Restart);
         _cluster.Settle("the restart");
 

@@ -3,14 +3,12 @@ using Membership.Virtual;
 
 namespace Membership.Simulation.Runs;
 
-/// <summary>Begins some runs with the protocol version of an earlier release, and upgrades their nodes during the faults.</summary>
+/// <summary>Begins some runs with the protocol version of the previous release, and upgrades their nodes during the faults.</summary>
 internal sealed class RollingUpgrade(SimulationRun run)
 {
-    /// <param name="oldest">The lowest version that has the features of all workloads.</param>
-    public void InstallEarlierRelease(uint oldest)
+    public void InstallPreviousRelease()
     {
-        var earlier = Enumerable.Range((int)oldest, (int)(ProtocolVersions.Newest - oldest)).Select(static version => (uint)version);
-        var version = run.Settings.Pick("protocol", [.. Enumerable.Repeat(ProtocolVersions.Newest, 7), .. earlier]);
+        var version = run.Settings.Pick("protocol", [.. Enumerable.Repeat(ProtocolVersions.Newest, 7), ProtocolVersions.Oldest]);
         if (version == ProtocolVersions.Newest) return;
         foreach (var host in run.Hosts.Where(host => !run.Settings.Flag($"upgraded.{host.Id}", 0.3)))
             host.SupportedProtocolVersion = version;

@@ -119,7 +119,7 @@ internal sealed class SimulationRun
     {
         var (upgrade, recovery) = (new RollingUpgrade(this), new Recovery(this));
         _surroundings.Apply(World);
-        upgrade.InstallEarlierRelease(_kinds.Max(static kind => kind.OldestProtocol));
+        upgrade.InstallPreviousRelease();
         _workloads.ForEach(static workload => workload.Prepare());
         Boot();
         _workloads.ForEach(static workload => workload.AwaitStart());

@@ -1,4 +1,3 @@
-using Membership.Quorum;
 using Membership.Simulation.Runs;
 using Membership.Virtual;
 
@@ -15,9 +14,6 @@ internal sealed record WorkloadKind(string Name, int Weight, Func<SimulationRun,
     /// <summary>The quorum modes in which it is possible, or null for all.</summary>
     public string[]? Modes { get; init; }
 
-    /// <summary>The lowest protocol version that has its features.</summary>
-    public uint OldestProtocol { get; init; } = ProtocolVersions.Oldest;
-
     public bool HasEpisodes { get; init; }
 
     /// <summary>It runs alone, and its episodes end the run, because their faults are never repaired.</summary>
@@ -30,8 +26,6 @@ internal sealed record WorkloadKind(string Name, int Weight, Func<SimulationRun,
 /// <summary>All workloads, in the order in which they take their turns in each phase of a run.</summary>
 internal static class WorkloadCatalog
 {
-    private const uint V6 = ProtocolVersions.V6;
-
     private static readonly string[] WithResources = ["resources", "edits", "mounts", "ride-through", "copies", "roles", "applies"];
     private static readonly string[] MajorityOrWitness = ["majority", "witness", "witness-last-man"];
 
@@ -49,23 +43,22 @@ internal static class WorkloadCatalog
         new("services", 4, static run => new ServiceWorkload(run), "services started by hand, slow probes, reloads")
         { Needs = "resources" },
         new("health", 3, static run => new HealthWorkload(run), "failing programs, checks, probes and disks; wrong readiness reports")
-        { Needs = "resources", OldestProtocol = V6, Excludes = ["ride-through"] },
+        { Needs = "resources", Excludes = ["ride-through"] },
         new("placement", 2, static run => new PlacementWorkload(run), "clones, capacities, address sets, a balancer, a foreign router")
-        { Needs = "resources", OldestProtocol = V6 },
+        { Needs = "resources" },
         new("edits", 3, static run => new EditWorkload(run), "commands and file edits; every stop needs a cause")
-        { Excludes = [.. WithResources, "files"], Modes = MajorityOrWitness, OldestProtocol = V6, HasEpisodes = true, IsCalm = true },
+        { Excludes = [.. WithResources, "files"], Modes = MajorityOrWitness, HasEpisodes = true, IsCalm = true },
         new("mounts", 1, static run => new MountWorkload(run), "mounts and services changed by hand keep their order")
-        { Excludes = WithResources, Modes = MajorityOrWitness, OldestProtocol = V6, HasEpisodes = true, IsCalm = true },
+        { Excludes = WithResources, Modes = MajorityOrWitness, HasEpisodes = true, IsCalm = true },
         new("ride-through", 1, static run => new RideThroughWorkload(run), "a healthy quorum keeps its leases while the others fail")
-        { Excludes = ["fencing"], OldestProtocol = V6, HasEpisodes = true, IsCalm = true },
+        { Excludes = ["fencing"], HasEpisodes = true, IsCalm = true },
         new("hiccups", 1, static run => new HiccupWorkload(run), "disturbances shorter than the grace do no harm")
-        { Needs = "copies", Excludes = ["resources", "ride-through", "roles"], OldestProtocol = V6, HasEpisodes = true, IsCalm = true },
+        { Needs = "copies", Excludes = ["resources", "ride-through", "roles"], HasEpisodes = true, IsCalm = true },
         new("copies", 3, static run => new CopyWorkload(run), "a replicated database loses no acknowledged write") { HasEpisodes = true },
         new("roles", 1, static run => new RoleWorkload(run), "an OCF agent with roles, notifications and durable attributes"),
         new("serving", 3, static run => new ServingWorkload(run), "no fault is repaired, and the survivors must serve if that is safe")
-        { Modes = ["majority", "witness", "two-node"], OldestProtocol = ProtocolVersions.V7, LeavesFaults = true, IsCalm = true },
-        new("checkpoints", 3, static run => new CheckpointWorkload(run), "present and former lock holders share a checkpoint")
-        { OldestProtocol = V6 },
+        { Modes = ["majority", "witness", "two-node"], LeavesFaults = true, IsCalm = true },
+        new("checkpoints", 3, static run => new CheckpointWorkload(run), "present and former lock holders share a checkpoint"),
         new("votes", 1, static run => new VoteWorkload(run), "operators change the votes")
         { Modes = [.. QuorumModes.All.Select(static mode => mode.Name).Except(["two-node"])] },
         new("files", 2, static run => new FileWorkload(run), "nodes and timeouts change in files that reach the hosts at different times")

@@ -74,9 +74,7 @@ internal sealed class ConfigurationApplier(
             MayOverwrite = request.Overwrite,
             FindObjection = request.Force ? null : accepted.Starts.FindObjection,
         };
-        var findings = (request.DryRun || response.Unchanged) && quorum.ProtocolVersion >= ProtocolFeatures.CheckedChanges
-            ? await ProposeAsync(CreateDryRun(proposal, content), cancellationToken)
-            : null;
+        var findings = request.DryRun || response.Unchanged ? await ProposeAsync(CreateDryRun(proposal, content), cancellationToken) : null;
         // With overwrite, the same bundle is a change only if it repairs a node.
         response.Unchanged &= findings?.Values.Any(static each => each.HasOtherFiles) == false
             && state?.Members.Values.All(static member => member.Error.Length == 0) == true;
@@ -87,7 +85,7 @@ internal sealed class ConfigurationApplier(
             throw ToError(new ApplyResult(bundle.Digest, ApplyOutcome.Refused, objection));
         response.Version = version.Version;
         AddConsequences(response, accepted, quorum);
-        response.Warnings.Add(trials.ListWarnings(accepted.File, findings));
+        response.Warnings.Add(trials.ListWarnings(findings));
         // The first version lists every secret as changed.
         var rotated = response.ChangedSecrets.Where(name => source.Installed is not null || edits.Differs(name, content.Secrets[name]));
         response.Warnings.Add(trials.WarnOfSecrets(accepted.File, rotated));
@@ -151,8 +149,6 @@ internal sealed class ConfigurationApplier(
         var absent = quorum.Members.Where(static member => !member.IsPresent);
         response.AbsentNodes.Add(absent.Select(member => node.CurrentConfiguration.GetDisplayName(member.Node)));
         response.RestartSettings.Add(changes.Differences.Where(static each => each.NeedsRestart).Select(static each => each.What));
-        if (quorum.ProtocolVersion < ProtocolFeatures.CheckedChanges && response.RedefinedResources.Count > 0)
-            response.Warnings.Add("Until all nodes are upgraded, the cluster cannot check whether the changed resources could start.");
         response.Warnings.Add(accepted.Nodes.ReturningInStandby.Select(static each =>
             $"{each.Name} is still in standby from before its removal. Afterwards, run mbr node online {each.Name}."));
         if (changes.Caution.Length > 0) response.Warnings.Add(changes.Caution);

@@ -62,7 +62,7 @@ internal sealed class ResourceChange
     }
 
     /// <summary>Describes the resources that keep running or may be restarted.</summary>
-    public IEnumerable<NodeText> ListNotes(uint protocolVersion) =>
+    public IEnumerable<NodeText> ListNotes() =>
     [
         .. _active.Where(each => each.Owner is not null && NewNames.ContainsKey(each.Spec.Name))
             .Select(NodeText (each) => $"{each.Spec.Name} keeps running on node {each.Owner} under the name {NewNames[each.Spec.Name]}."),
@@ -70,12 +70,11 @@ internal sealed class ResourceChange
             ? $"{each.Spec.Name} keeps running on node {each.Owner} and stays listed until its release, because no probe could find it."
             : (NodeText)($"{each.Spec.Name} keeps running on node {each.Owner} without the cluster, "
                 + $"because of a hold.{DescribeSupports(each)}")),
-        .. DescribeStopsForMounts(
-            protocolVersion >= ProtocolFeatures.Observations ? "it is stopped first and then started again" : "stop it by hand first"),
+        .. DescribeStopsForMounts(),
     ];
 
     /// <summary>A new resource has not been probed yet, so the forecast cannot tell whether it is running.</summary>
-    private IEnumerable<string> DescribeStopsForMounts(string consequence)
+    private IEnumerable<string> DescribeStopsForMounts()
     {
         var byName = _next.ToLookup(static spec => spec.ConfiguredName);
         var running = _active.Where(static each => each.Owner is not null).Select(static each => each.Spec.Name)
@@ -87,7 +86,7 @@ internal sealed class ResourceChange
             where mount is not null
             group added.ConfiguredName by mount into users
             select $"If {NameListFormatter.Join([.. users.Distinct()], "or")} is already running where {users.Key} has yet to start, "
-                + $"{consequence}.";
+                + "it is stopped first and then started again.";
 
         string? FindMount(ResourceSpec user) =>
             user.WithCopy.Prepend(user.With).OfType<string>().SelectMany(name => byName[name])

@@ -10,10 +10,8 @@ internal sealed class VoteWorkload(SimulationRun run) : Workload(run)
 
     public override void BeginFaults()
     {
-        // Release 0.1.0 lets an operator take away the last vote.
-        var fewest = Hosts.Any(static host => host.SupportedProtocolVersion < ProtocolFeatures.LastVote) ? 1 : 0;
         Schedule.Every("set-votes", 0.5, 10, share: 1, step =>
-            step.Console().ChangeQuorum(new QuorumChange.SetVotes(step.Host().Id, (ulong)step.Count("votes", fewest, 3))));
+            step.Console().ChangeQuorum(new QuorumChange.SetVotes(step.Host().Id, (ulong)step.Count("votes", 0, 3))));
 
         // Without quorum, this command would assert that the other nodes are down.
         Schedule.Every("set-expected", 3, 40, share: 0.7, step =>
