@@ -6,31 +6,18 @@ namespace Membership.Links;
 /// <summary>The type of an encrypted datagram body, stored in its first byte.</summary>
 /// <remarks>
 /// All kinds but suspicions, Leaving, Frame and Fragment continue with a <see cref="DatagramDestination"/>. A path reply then has the size
-/// u16. A suspicion has the suspects as a bitmask u64 and their silence in microseconds u32; with ids, the silence comes first. A kind that
-/// does not match the peer's wire version is malformed.
+/// u16. A suspicion has the silence in microseconds u32, and the list of suspects. The numbers 1 to 3 and 6 are retired.
 /// </remarks>
 internal enum DatagramBodyKind : byte
 {
-    /// <summary>A connectivity report that needs no reply.</summary>
-    Heartbeat = 1,
-
-    /// <summary>A connectivity report that requests an immediate <see cref="ProbeReply"/>.</summary>
-    Probe,
-
-    /// <summary>The reply to a probe. It echoes the probe's timestamp.</summary>
-    ProbeReply,
-
     /// <summary>A path MTU probe, padded to the size under test. It requests a <see cref="PathReply"/>.</summary>
-    PathProbe,
+    PathProbe = 4,
 
     /// <summary>Confirms that a path MTU probe of the given size arrived.</summary>
     PathReply,
 
-    /// <summary>Asks the receiver to probe the listed nodes and any peer that has been silent for one heartbeat interval.</summary>
-    Suspicion,
-
     /// <summary>Announces that the sender's incarnation is shutting down and will send nothing more.</summary>
-    Leaving,
+    Leaving = 7,
 
     /// <summary>An upper-layer frame that any receiver accepts.</summary>
     Frame,
@@ -44,17 +31,17 @@ internal enum DatagramBodyKind : byte
     /// <summary>A fragment of a <see cref="TargetedFrame"/>.</summary>
     TargetedFragment,
 
-    /// <summary>A <see cref="Heartbeat"/> that lists node ids instead of a bitmask (wire version 2).</summary>
-    HeartbeatWithIds,
+    /// <summary>A connectivity report that needs no reply.</summary>
+    Heartbeat,
 
-    /// <summary>A <see cref="Probe"/> that lists node ids instead of a bitmask.</summary>
-    ProbeWithIds,
+    /// <summary>A connectivity report that requests an immediate <see cref="ProbeReply"/>.</summary>
+    Probe,
 
-    /// <summary>A <see cref="ProbeReply"/> that lists node ids instead of a bitmask.</summary>
-    ProbeReplyWithIds,
+    /// <summary>The reply to a probe. It echoes the probe's timestamp.</summary>
+    ProbeReply,
 
-    /// <summary>A <see cref="Suspicion"/> that lists node ids instead of a bitmask.</summary>
-    SuspicionWithIds,
+    /// <summary>Asks the receiver to probe the listed nodes and any peer that has been silent for one heartbeat interval.</summary>
+    Suspicion,
 }
 
 /// <summary>The node, incarnation and link to which a body is addressed. The receiver checks it after decryption.</summary>
@@ -79,8 +66,8 @@ internal readonly record struct DatagramDestination(NodeId Node, ulong ShortInca
 /// The sender's view of connectivity. It is the body of heartbeats, probes and probe replies, and follows the kind and the target.
 /// </summary>
 /// <remarks>
-/// Sequence u32, flags u8 (bit 0: neighbour), links u8, reachable nodes u64, timestamp u32, echo u32, delay u32. With node ids, the
-/// reachable nodes come last. The round-trip time is now - echo - delay, so measuring it needs no additional reply.
+/// Sequence u32, flags u8 (bit 0: neighbour), links u8, timestamp u32, echo u32, delay u32, and the list of reachable nodes.
+/// The round-trip time is now - echo - delay, so measuring it needs no additional reply.
 /// </remarks>
 /// <param name="Sequence">The report's sequence number for this target and link. Gaps indicate packet loss.</param>
 /// <param name="IsNeighbour">
@@ -101,65 +88,35 @@ internal readonly record struct ConnectivityReport(
     uint EchoedTimestamp,
     uint EchoDelayMicroseconds)
 {
-    /// <summary>The encoded size in wire version 1, where node sets are bitmasks over node table positions.</summary>
-    public const int Bytes = HeaderBytes + sizeof(ulong) + TimestampFieldsBytes;
+    private const int FixedBytes = 18;
 
-    private const int HeaderBytes = 6;
-    private const int TimestampFieldsBytes = 12;
+    /// <summary>The encoded size.</summary>
+    public int Bytes => FixedBytes + NodeListCodec.GetEncodedBytes(ReachableNodes);
 
-    /// <summary>The encoded size in wire version 2, where node sets are lists of node ids.</summary>
-    public int BytesWithIds => HeaderBytes + TimestampFieldsBytes + NodeListCodec.GetEncodedBytes(ReachableNodes);
-
-    /// <summary>Reads a report whose node set is a bitmask. Both nodes must have the same node table.</summary>
-    public static ConnectivityReport Read(ReadOnlySpan<byte> body) =>
-        Read(body, body[(HeaderBytes + sizeof(ulong))..], new NodeSet(BinaryPrimitives.ReadUInt64LittleEndian(body[HeaderBytes..])));
-
-    /// <summary>Reads a report whose node set is a list of node ids.</summary>
-    public static bool TryReadWithIds(ReadOnlySpan<byte> body, NodeTable nodes, out ConnectivityReport report)
+    public static bool TryRead(ReadOnlySpan<byte> body, NodeTable nodes, out ConnectivityReport report)
     {
         report = default;
-        if (body.Length < HeaderBytes + TimestampFieldsBytes
-            || !NodeListCodec.TryRead(body[(HeaderBytes + TimestampFieldsBytes)..], nodes, out var row))
-            return false;
-        report = Read(body, body[HeaderBytes..], row);
+        if (body.Length < FixedBytes || !NodeListCodec.TryRead(body[FixedBytes..], nodes, out var reachable)) return false;
+        report = new ConnectivityReport(
+            BinaryPrimitives.ReadUInt32LittleEndian(body),
+            (body[4] & 1) != 0,
+            body[5],
+            reachable,
+            BinaryPrimitives.ReadUInt32LittleEndian(body[6..]),
+            BinaryPrimitives.ReadUInt32LittleEndian(body[10..]),
+            BinaryPrimitives.ReadUInt32LittleEndian(body[14..]));
         return true;
     }
 
-    public void Write(Span<byte> body)
-    {
-        WriteHeader(body);
-        BinaryPrimitives.WriteUInt64LittleEndian(body[HeaderBytes..], ReachableNodes.Bits);
-        WriteTimestampFields(body[(HeaderBytes + sizeof(ulong))..]);
-    }
-
-    public void WriteWithIds(Span<byte> body, NodeTable nodes)
-    {
-        WriteHeader(body);
-        WriteTimestampFields(body[HeaderBytes..]);
-        NodeListCodec.Write(body[(HeaderBytes + TimestampFieldsBytes)..], ReachableNodes, nodes);
-    }
-
-    private static ConnectivityReport Read(ReadOnlySpan<byte> head, ReadOnlySpan<byte> clock, NodeSet row) => new(
-        BinaryPrimitives.ReadUInt32LittleEndian(head),
-        (head[4] & 1) != 0,
-        head[5],
-        row,
-        BinaryPrimitives.ReadUInt32LittleEndian(clock),
-        BinaryPrimitives.ReadUInt32LittleEndian(clock[4..]),
-        BinaryPrimitives.ReadUInt32LittleEndian(clock[8..]));
-
-    private void WriteHeader(Span<byte> body)
+    public void Write(Span<byte> body, NodeTable nodes)
     {
         BinaryPrimitives.WriteUInt32LittleEndian(body, Sequence);
         body[4] = IsNeighbour ? (byte)1 : (byte)0;
         body[5] = ReceivingLinksMask;
-    }
-
-    private void WriteTimestampFields(Span<byte> clock)
-    {
-        BinaryPrimitives.WriteUInt32LittleEndian(clock, Timestamp);
-        BinaryPrimitives.WriteUInt32LittleEndian(clock[4..], EchoedTimestamp);
-        BinaryPrimitives.WriteUInt32LittleEndian(clock[8..], EchoDelayMicroseconds);
+        BinaryPrimitives.WriteUInt32LittleEndian(body[6..], Timestamp);
+        BinaryPrimitives.WriteUInt32LittleEndian(body[10..], EchoedTimestamp);
+        BinaryPrimitives.WriteUInt32LittleEndian(body[14..], EchoDelayMicroseconds);
+        NodeListCodec.Write(body[FixedBytes..], ReachableNodes, nodes);
     }
 }
 
@@ -226,7 +183,7 @@ internal readonly record struct ChallengeBits(ulong Low, ulong High)
 /// <remarks>
 /// Kind u8, destination (its incarnation is 0 in a hello), lowest and highest wire version u8, cipher u8 (0 AES-256-GCM, 1
 /// ChaCha20-Poly1305), incarnation id (16 bytes, low half first), configuration digest u64, challenge (16 bytes), echo (16 bytes, 0 in a
-/// hello), product version (32 bytes). If the highest wire version is 2 or more, the last 8 of those 32 bytes are the ring digest.
+/// hello), product version (24 bytes), ring digest u64.
 /// </remarks>
 internal readonly record struct HandshakeBody(
     HandshakeKind Kind,
@@ -238,26 +195,16 @@ internal readonly record struct HandshakeBody(
     ulong ConfigurationDigest,
     ChallengeBits Challenge, ChallengeBits Echo)
 {
-    /// <summary>
-    /// The digest of the settings that two nodes must share to join one ring, or 0 if the sender supports only wire version 1.
-    /// </summary>
+    /// <summary>The digest of the settings that two nodes must share to join one ring.</summary>
     public ulong RingDigest { get; init; }
 
-    /// <summary>The size of the product version field, which is zero-padded ASCII.</summary>
-    public const int ProductVersionBytes = 32;
-
-    /// <summary>
-    /// The offset of the ring digest inside the product version field. Readers of the version stop at the zero byte before it. A wire
-    /// version 1 sender may have text at this offset.
-    /// </summary>
-    private const int RingDigestOffset = ProductVersionBytes - sizeof(ulong);
-
-    /// <summary>The maximum length of the product version, which leaves space for a zero byte and the ring digest.</summary>
-    private const int ProductVersionLengthMax = RingDigestOffset - 1;
+    /// <summary>The size of the product version field, which is ASCII and ends in at least one zero byte.</summary>
+    private const int ProductVersionBytes = 24;
 
     private const int ProductVersionOffset = 1 + DatagramDestination.Bytes + 3 + 16 + 8 + 16 + 16;
+    private const int RingDigestOffset = ProductVersionOffset + ProductVersionBytes;
 
-    public const int Bytes = ProductVersionOffset + ProductVersionBytes;
+    public const int Bytes = RingDigestOffset + sizeof(ulong);
 
     /// <summary>Reads a handshake body. Returns false if the length, kind or algorithm is not part of the frozen format.</summary>
     public static bool TryRead(ReadOnlySpan<byte> body, out HandshakeBody message)
@@ -269,7 +216,7 @@ internal readonly record struct HandshakeBody(
             new IncarnationId(ReadUInt64(body, 23), ReadUInt64(body, 15)), ReadUInt64(body, 31),
             new ChallengeBits(ReadUInt64(body, 39), ReadUInt64(body, 47)), new ChallengeBits(ReadUInt64(body, 55), ReadUInt64(body, 63)))
         {
-            RingDigest = body[13] >= WireHeader.FirstVersionWithNodeIds ? ReadUInt64(body, ProductVersionOffset + RingDigestOffset) : 0,
+            RingDigest = ReadUInt64(body, RingDigestOffset),
         };
         return true;
     }
@@ -286,8 +233,7 @@ internal readonly record struct HandshakeBody(
             [Incarnation.Low, Incarnation.High, ConfigurationDigest, Challenge.Low, Challenge.High, Echo.Low, Echo.High];
         for (var i = 0; i < numbers.Length; i++) BinaryPrimitives.WriteUInt64LittleEndian(body[(15 + (8 * i))..], numbers[i]);
         product.CopyTo(body[ProductVersionOffset..]);
-        if (VersionMax >= WireHeader.FirstVersionWithNodeIds)
-            BinaryPrimitives.WriteUInt64LittleEndian(body[(ProductVersionOffset + RingDigestOffset)..], RingDigest);
+        BinaryPrimitives.WriteUInt64LittleEndian(body[RingDigestOffset..], RingDigest);
     }
 
     /// <summary>Reads the sender's product version for display. Bytes other than printable ASCII become '?'.</summary>
@@ -295,7 +241,7 @@ internal readonly record struct HandshakeBody(
     {
         Span<char> text = stackalloc char[ProductVersionBytes];
         var length = 0;
-        foreach (var b in body[ProductVersionOffset..])
+        foreach (var b in body[ProductVersionOffset..RingDigestOffset])
         {
             if (b == 0) break;
             text[length++] = b is >= 0x20 and < 0x7f ? (char)b : '?';
@@ -307,7 +253,7 @@ internal readonly record struct HandshakeBody(
     public static byte[] EncodeProductVersion(string product)
     {
         var bytes = Encoding.ASCII.GetBytes(product);
-        return bytes.Length > ProductVersionLengthMax ? bytes[..ProductVersionLengthMax] : bytes;
+        return bytes.Length < ProductVersionBytes ? bytes : bytes[..(ProductVersionBytes - 1)];
     }
 
     private static ulong ReadUInt64(ReadOnlySpan<byte> body, int at) => BinaryPrimitives.ReadUInt64LittleEndian(body[at..]);
@@ -316,17 +262,13 @@ internal readonly record struct HandshakeBody(
 /// <summary>The body of a suspicion message: the suspected nodes, and how long the sender has received nothing from them.</summary>
 internal readonly record struct SuspicionBody(NodeSet Suspects, TimeSpan SilenceDuration)
 {
-    /// <summary>The encoded size in wire version 1, where the suspects are a bitmask over node table positions.</summary>
-    public const int Bytes = sizeof(ulong) + sizeof(uint);
+    /// <summary>The maximum encoded size.</summary>
+    public const int BytesMax = sizeof(uint) + NodeListCodec.BytesMax;
 
-    /// <summary>The maximum encoded size when the suspects are a list of node ids.</summary>
-    public const int BytesWithIdsMax = sizeof(uint) + NodeListCodec.BytesMax;
+    /// <summary>The encoded size.</summary>
+    public int Bytes => sizeof(uint) + NodeListCodec.GetEncodedBytes(Suspects);
 
-    /// <summary>The encoded size when the suspects are a list of node ids.</summary>
-    public int BytesWithIds => sizeof(uint) + NodeListCodec.GetEncodedBytes(Suspects);
-
-    /// <summary>Reads a suspicion message whose suspects are a list of node ids.</summary>
-    public static bool TryReadWithIds(ReadOnlySpan<byte> body, NodeTable nodes, out SuspicionBody suspicion)
+    public static bool TryRead(ReadOnlySpan<byte> body, NodeTable nodes, out SuspicionBody suspicion)
     {
         suspicion = default;
         if (body.Length < sizeof(uint) || !NodeListCodec.TryRead(body[sizeof(uint)..], nodes, out var suspects)) return false;
@@ -334,17 +276,7 @@ internal readonly record struct SuspicionBody(NodeSet Suspects, TimeSpan Silence
         return true;
     }
 
-    public static SuspicionBody Read(ReadOnlySpan<byte> body) => new(
-        new NodeSet(BinaryPrimitives.ReadUInt64LittleEndian(body)),
-        TimeSpan.FromMicroseconds(BinaryPrimitives.ReadUInt32LittleEndian(body[8..])));
-
-    public void Write(Span<byte> body)
-    {
-        BinaryPrimitives.WriteUInt64LittleEndian(body, Suspects.Bits);
-        BinaryPrimitives.WriteUInt32LittleEndian(body[sizeof(ulong)..], SilenceMicroseconds);
-    }
-
-    public void WriteWithIds(Span<byte> body, NodeTable nodes)
+    public void Write(Span<byte> body, NodeTable nodes)
     {
         BinaryPrimitives.WriteUInt32LittleEndian(body, SilenceMicroseconds);
         NodeListCodec.Write(body[sizeof(uint)..], Suspects, nodes);

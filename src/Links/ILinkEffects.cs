@@ -52,10 +52,7 @@ public enum PeerChangeReason
     /// <summary>The peer announced that it is shutting down.</summary>
     Left,
 
-    /// <summary>
-    /// This node's configuration changed, and the peer either was removed or supports only wire version 1, which requires identical
-    /// configurations.
-    /// </summary>
+    /// <summary>The peer was removed from this node's configuration.</summary>
     Reconfigured,
 }
 
@@ -124,7 +121,7 @@ public enum DropReason
     /// <summary>The handshake message does not match an outstanding challenge, or exceeds the rate limit.</summary>
     UnexpectedHandshake,
 
-    /// <summary>The peer's ring settings differ from this node's. For a wire version 1 peer, any configuration difference counts.</summary>
+    /// <summary>The peer's ring settings differ from this node's.</summary>
     ConfigurationDiffers,
 }
 
@@ -163,4 +160,9 @@ public interface ILinkEffects
     /// values. Called at most once a minute per peer.
     /// </summary>
     void IncompatiblePeerDetected(NodeId peer, string local, string remote);
+
+    /// <summary>
+    /// Reports that a peer runs, and supports only wire versions below this node's. It has echoed a fresh challenge, so this is no replay.
+    /// </summary>
+    void ObsoletePeerAnswered(NodeId peer);
 }

@@ -234,38 +234,22 @@ public sealed partial class LinkLayer
     {
         SuppressSuspicions(now);
         var suspicion = new SuspicionBody(suspects, silence);
-        Span<byte> bits = stackalloc byte[SuspicionBody.Bytes];
-        suspicion.Write(bits);
-        Span<byte> ids = stackalloc byte[SuspicionBody.BytesWithIdsMax];
-        ids = ids[..suspicion.BytesWithIds];
-        suspicion.WriteWithIds(ids, _options.Nodes);
-        var usingNodeIds = PeersUsingNodeIds();
+        Span<byte> body = stackalloc byte[SuspicionBody.BytesMax];
+        body = body[..suspicion.Bytes];
+        suspicion.Write(body, _options.Nodes);
         Span<ulong> perLink = stackalloc ulong[LinkId.LinksPerNodeMax];
         perLink.Clear();
         GroupTargetsByLink(listeners, perLink);
         foreach (var link in _linkOrder)
-        {
-            var set = new NodeSet(perLink[link.Index]);
-            SendToNodes(now, link, set & usingNodeIds, DatagramBodyKind.SuspicionWithIds, ids, effects);
-            SendToNodes(now, link, set - usingNodeIds, DatagramBodyKind.Suspicion, bits, effects);
-        }
+            SendToNodes(now, link, new NodeSet(perLink[link.Index]), DatagramBodyKind.Suspicion, body, effects);
         _hasQueuedControl = true;
     }
 
     private void SuppressSuspicions(Instant now) => _suspicionsSuppressedUntil = now + (_pacing.Spacing * RoundsPerRepeat);
 
-    private NodeSet PeersUsingNodeIds()
+    private void OnPeerSuspicion(Instant now, Peer peer, PeerLink link, ReadOnlySpan<byte> rest, ILinkEffects effects)
     {
-        var set = NodeSet.Empty;
-        foreach (var peer in _peers)
-            if (peer.Session is { UsesNodeIds: true }) set |= peer.SingletonSet;
-        return set;
-    }
-
-    private void OnPeerSuspicion(
-        Instant now, Peer peer, PeerLink link, DatagramBodyKind kind, ReadOnlySpan<byte> rest, ILinkEffects effects)
-    {
-        if (!TryReadSuspicion(peer, kind, rest, out var body)) { CountDrop(DropReason.Malformed); return; }
+        if (!SuspicionBody.TryRead(rest, _options.Nodes, out var body)) { CountDrop(DropReason.Malformed); return; }
         RecordReceive(now, peer, link, isReplyAfterHint: false, effects);
         var silentSince = Later(now + -body.SilenceDuration, _lastStallEnd);
         foreach (var position in body.Suspects & _options.Nodes.All.Without(_selfPosition).Without(peer.Position))
@@ -276,17 +260,6 @@ public sealed partial class LinkLayer
         }
         SuppressSuspicions(now);
         ProbeQuietPeers(now);
-    }
-
-    private bool TryReadSuspicion(Peer peer, DatagramBodyKind kind, ReadOnlySpan<byte> rest, out SuspicionBody suspicion)
-    {
-        suspicion = default;
-        var hasIds = kind == DatagramBodyKind.SuspicionWithIds;
-        if (hasIds != GetRequiredSession(peer).UsesNodeIds) return false;
-        if (hasIds) return SuspicionBody.TryReadWithIds(rest, _options.Nodes, out suspicion);
-        if (rest.Length != SuspicionBody.Bytes) return false;
-        suspicion = SuspicionBody.Read(rest);
-        return true;
     }
 
     /// <summary>

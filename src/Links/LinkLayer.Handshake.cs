@@ -55,6 +55,8 @@ public sealed partial class LinkLayer
             if (!TryTakeHelloReplyQuota(now, link)) { CountDrop(DropReason.UnexpectedHandshake); return; }
             SendHandshake(now, peer, link, HandshakeKind.Challenge, message.Incarnation.ShortId, message.Challenge, effects);
         }
+        else if (message.VersionMax < _options.WireVersionMin && !peer.Challenge.IsNone && message.Echo == peer.Challenge)
+            effects.ObsoletePeerAnswered(peer.Node);
         if (!IsCompatible(now, peer, message, body, effects)) return;
         if (peer.Session?.Incarnation == message.Incarnation) peer.ConfigurationDigest = message.ConfigurationDigest;
         if (message.Kind != HandshakeKind.Hello) OnChallengeEcho(now, peer, link, message, body, effects);
@@ -102,8 +104,7 @@ public sealed partial class LinkLayer
             RetainEndedSession(old);
         }
         var known = TryResumeSession(peer.Node, message.Incarnation);
-        peer.Session = known
-            ?? new PeerSession(_keys, peer.Node, message.Incarnation, _options.LinkCount, message.Algorithm, peer.WireVersion);
+        peer.Session = known ?? new PeerSession(_keys, peer.Node, message.Incarnation, _options.LinkCount, message.Algorithm);
         peer.Session.HasLeft = false;   // it has just completed a handshake
         peer.ReportedReachableNodes = null;
         peer.CrashHintAt = null;
@@ -138,23 +139,17 @@ public sealed partial class LinkLayer
     private bool IsCompatible(Instant now, Peer peer, in HandshakeBody message, ReadOnlySpan<byte> body, ILinkEffects effects)
     {
         var version = GetCommonWireVersion(message);
-        var usesNodeIds = version >= WireHeader.FirstVersionWithNodeIds;
-        var isEqual = usesNodeIds ? message.RingDigest == _options.RingDigest : message.ConfigurationDigest == _options.ConfigurationDigest;
         var hasCipher = _cipherSuite.IsAvailable(message.Algorithm);
-        if (version != 0 && isEqual && hasCipher) return true;
+        if (version != 0 && message.RingDigest == _options.RingDigest && hasCipher) return true;
         CountDrop(version != 0 ? DropReason.ConfigurationDiffers : DropReason.UnknownVersion);
         if (peer.IncompatibleReportedAt is { } last && now < last + IncompatibleReportInterval) return false;
         peer.IncompatibleReportedAt = now;
         RecordPeerVersions(peer, message, body);
         effects.IncompatiblePeerDetected(
             peer.Node,
-            FormatVersions(
-                _options.WireVersionMin, _options.WireVersionMax, _options.ProductVersion, usesNodeIds,
-                usesNodeIds ? _options.RingDigest : _options.ConfigurationDigest)
+            FormatVersions(_options.WireVersionMin, _options.WireVersionMax, _options.ProductVersion, _options.RingDigest)
             + (hasCipher ? "" : $", no cipher {message.Algorithm} (as in FIPS mode)"),
-            FormatVersions(
-                message.VersionMin, message.VersionMax, peer.ProductVersion, usesNodeIds,
-                usesNodeIds ? message.RingDigest : message.ConfigurationDigest)
+            FormatVersions(message.VersionMin, message.VersionMax, peer.ProductVersion, message.RingDigest)
             + (hasCipher ? "" : ", and needs that cipher because its CPU has no AES instructions"));
         return false;
     }
@@ -174,9 +169,8 @@ public sealed partial class LinkLayer
         peer.ConfigurationDigest = message.ConfigurationDigest;
     }
 
-    private static string FormatVersions(byte min, byte max, string product, bool isRingDigest, ulong digest) => string.Create(
-        CultureInfo.InvariantCulture,
-        $"wire version {min}-{max} (product {product}), {(isRingDigest ? "ring settings" : "configuration")} {digest:x16}");
+    private static string FormatVersions(byte min, byte max, string product, ulong ringDigest) =>
+        string.Create(CultureInfo.InvariantCulture, $"wire version {min}-{max} (product {product}), ring settings {ringDigest:x16}");
 
     private void SendHello(Instant now, Peer peer, PeerLink link, ILinkEffects effects) =>
         SendHandshake(now, peer, link, HandshakeKind.Hello, 0, default, effects);

@@ -1,5 +1,3 @@
-using System.Diagnostics;
-
 namespace Membership.Links;
 
 /// <content>Heartbeats and connectivity reports, and the link and peer states derived from them.</content>
@@ -89,15 +87,14 @@ public sealed partial class LinkLayer
     private void OnConnectivityReport(
         Instant now, Peer peer, PeerLink link, DatagramBodyKind kind, ReadOnlySpan<byte> rest, ILinkEffects effects)
     {
-        if (!TryReadConnectivityReport(peer, kind, rest, out var report)) { CountDrop(DropReason.Malformed); return; }
+        if (!ConnectivityReport.TryRead(rest, _options.Nodes, out var report)) { CountDrop(DropReason.Malformed); return; }
         MeasureLossAndRtt(now, link, report, effects);
         link.PeerTimestamp = report.Timestamp;
         link.PeerTimestampReceivedAt = now;
         link.PeerIsNeighbour = report.IsNeighbour;
         ScheduleTick(now + GetSilenceBeforeProbing(link));
         RecordReceive(now, peer, link, IsReplyAfterCrashHint(peer, kind, report), effects);
-        if (kind is DatagramBodyKind.Probe or DatagramBodyKind.ProbeWithIds)
-            SendConnectivityReport(now, peer, link, DatagramBodyKind.ProbeReply, report.Timestamp, effects);
+        if (kind is DatagramBodyKind.Probe) SendConnectivityReport(now, peer, link, DatagramBodyKind.ProbeReply, report.Timestamp, effects);
         // A newer report has already arrived on a faster link.
         if (peer.NewestReport is { } newest && now - newest.At < TransitTimeMax && unchecked((int)(report.Timestamp - newest.Stamp)) < 0)
             return;
@@ -110,23 +107,9 @@ public sealed partial class LinkLayer
         effects.PeerConnectivityReported(peer.Node, GetRequiredSession(peer).Incarnation, report.ReachableNodes);
     }
 
-    /// <summary>
-    /// Parses a report in the session's wire version. The bitmask form is accepted only from a peer known to have the same node table.
-    /// </summary>
-    private bool TryReadConnectivityReport(Peer peer, DatagramBodyKind kind, ReadOnlySpan<byte> rest, out ConnectivityReport report)
-    {
-        report = default;
-        var hasIds = kind >= DatagramBodyKind.HeartbeatWithIds;
-        if (hasIds != GetRequiredSession(peer).UsesNodeIds) return false;
-        if (hasIds) return ConnectivityReport.TryReadWithIds(rest, _options.Nodes, out report);
-        if (rest.Length != ConnectivityReport.Bytes) return false;
-        report = ConnectivityReport.Read(rest);
-        return (report.ReachableNodes - _options.Nodes.All).IsEmpty;
-    }
-
     /// <summary>Returns true if the report replies to a probe that was sent after the pending crash hint.</summary>
     private static bool IsReplyAfterCrashHint(Peer peer, DatagramBodyKind kind, in ConnectivityReport report) =>
-        kind is DatagramBodyKind.ProbeReply or DatagramBodyKind.ProbeReplyWithIds && peer.CrashHintAt is { } hintAt
+        kind is DatagramBodyKind.ProbeReply && peer.CrashHintAt is { } hintAt
         && unchecked((int)(report.EchoedTimestamp - ToTimestamp(hintAt))) >= 0;
 
     private void MeasureLossAndRtt(Instant now, PeerLink link, in ConnectivityReport report, ILinkEffects effects)
@@ -274,23 +257,13 @@ public sealed partial class LinkLayer
         var report = new ConnectivityReport(
             ++link.LastReportSequence, _neighbours.Contains(peer.Position), peer.ReceivingLinksMask, _reachable, ToTimestamp(now), echo,
             echo == 0 ? 0 : (uint)held);
-        var bytes = DatagramDestination.Bytes + (session.UsesNodeIds ? report.BytesWithIds : ConnectivityReport.Bytes);
-        var body = BeginEncryptedDatagram(
-            now, link.Id, peer.SingletonSet, session.UsesNodeIds ? ToKindWithIds(kind) : kind, bytes, effects, out var datagram);
+        var bytes = DatagramDestination.Bytes + report.Bytes;
+        var body = BeginEncryptedDatagram(now, link.Id, peer.SingletonSet, kind, bytes, effects, out var datagram);
         target.Write(body);
-        if (session.UsesNodeIds) report.WriteWithIds(body[DatagramDestination.Bytes..], _options.Nodes);
-        else report.Write(body[DatagramDestination.Bytes..]);
+        report.Write(body[DatagramDestination.Bytes..], _options.Nodes);
         EndEncryptedDatagram(link.Id, datagram);
         _hasQueuedControl = true;
     }
-
-    private static DatagramBodyKind ToKindWithIds(DatagramBodyKind report) => report switch
-    {
-        DatagramBodyKind.Heartbeat => DatagramBodyKind.HeartbeatWithIds,
-        DatagramBodyKind.Probe => DatagramBodyKind.ProbeWithIds,
-        DatagramBodyKind.ProbeReply => DatagramBodyKind.ProbeReplyWithIds,
-        _ => throw new UnreachableException($"{report} is not a connectivity report"),
-    };
 
     /// <summary>Returns the peers that have a session and have not left, whether or not they are reachable.</summary>
     private NodeSet PeersWithSession()

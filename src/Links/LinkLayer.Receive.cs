@@ -89,14 +89,10 @@ public sealed partial class LinkLayer
         {
             case DatagramBodyKind.Heartbeat:
             case DatagramBodyKind.Probe:
-            case DatagramBodyKind.ProbeReply:
-            case DatagramBodyKind.HeartbeatWithIds:
-            case DatagramBodyKind.ProbeWithIds:
-            case DatagramBodyKind.ProbeReplyWithIds: OnConnectivityReport(now, peer, link, kind, rest, effects); break;
+            case DatagramBodyKind.ProbeReply: OnConnectivityReport(now, peer, link, kind, rest, effects); break;
             case DatagramBodyKind.PathProbe: OnMtuProbe(now, peer, link, datagramBytes, effects); break;
             case DatagramBodyKind.PathReply: OnMtuProbeReply(now, peer, link, rest, effects); break;
-            case DatagramBodyKind.Suspicion:
-            case DatagramBodyKind.SuspicionWithIds: OnPeerSuspicion(now, peer, link, kind, rest, effects); break;
+            case DatagramBodyKind.Suspicion: OnPeerSuspicion(now, peer, link, rest, effects); break;
             case DatagramBodyKind.Leaving: OnPeerLeaving(now, peer, rest, effects); break;
             case DatagramBodyKind.Frame:
             case DatagramBodyKind.TargetedFrame: OnFrame(now, peer, link, rest, effects); break;
@@ -108,7 +104,6 @@ public sealed partial class LinkLayer
 
     private static bool HasTargetField(DatagramBodyKind kind) =>
         kind is DatagramBodyKind.Heartbeat or DatagramBodyKind.Probe or DatagramBodyKind.ProbeReply
-            or DatagramBodyKind.HeartbeatWithIds or DatagramBodyKind.ProbeWithIds or DatagramBodyKind.ProbeReplyWithIds
             or DatagramBodyKind.PathProbe or DatagramBodyKind.PathReply or DatagramBodyKind.TargetedFrame
             or DatagramBodyKind.TargetedFragment;
 

@@ -18,8 +18,7 @@ public sealed partial class LinkLayer
     /// </summary>
     /// <remarks>
     /// Queued datagrams are flushed first, addressed by the old node table; every later node set refers to the new table. New nodes get a
-    /// hello immediately. Removed peers are reported dead, as are wire version 1 peers if the nodes or the configuration digest changed.
-    /// Newer peers are sent the new digest.
+    /// hello immediately. Removed peers are reported dead, and the others are sent the new digest.
     /// </remarks>
     /// <exception cref="ArgumentException">A timeout is not positive, or the node list lacks this node. Nothing has changed.</exception>
     public void Reconfigure(Instant now, LinkOptions options, ILinkEffects effects)
@@ -40,9 +39,7 @@ public sealed partial class LinkLayer
         var hasNewDigest = next.ConfigurationDigest != _options.ConfigurationDigest;
         foreach (var peer in _peers)
         {
-            var needsSameConfiguration = peer.Session is { UsesNodeIds: false };
-            if (!next.Nodes.TryGetPosition(peer.Node, out _) || (needsSameConfiguration && (hasNewNodes || hasNewDigest)))
-                EndSession(now, peer, effects);
+            if (!next.Nodes.TryGetPosition(peer.Node, out _)) EndSession(now, peer, effects);
             peer.NeedsDigestUpdate |= hasNewDigest;
         }
 

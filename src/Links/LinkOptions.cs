@@ -78,15 +78,12 @@ public sealed record LinkOptions
     /// </summary>
     public int DatagramBytesMin { get; init; } = 1232;
 
-    /// <summary>
-    /// The digest of all cluster-wide configuration. Wire version 1 peers must have the same digest; for newer peers it is only shown in
-    /// status.
-    /// </summary>
+    /// <summary>The digest of all cluster-wide configuration. It is only shown in the status.</summary>
     public ulong ConfigurationDigest { get; init; }
 
     /// <summary>
-    /// The digest of the cluster, link and ring settings that two nodes must share to communicate. Wire version 2 peers need to match only
-    /// this digest, because they agree on the voter set through the ring.
+    /// The digest of the cluster, link and ring settings that two nodes must share to communicate. Other settings may differ,
+    /// because the nodes agree on the voter set through the ring.
     /// </summary>
     public ulong RingDigest { get; init; }
 
@@ -97,10 +94,10 @@ public sealed record LinkOptions
     public string ProductVersion { get; init; } = BuildVersion;
 
     /// <summary>The lowest wire version that this build supports.</summary>
-    internal byte WireVersionMin { get; init; } = WireHeader.HeaderFormatVersion;
+    internal byte WireVersionMin { get; init; } = WireHeader.WireVersion;
 
     /// <summary>The highest wire version that this build supports.</summary>
-    internal byte WireVersionMax { get; init; } = WireHeader.FirstVersionWithNodeIds;
+    internal byte WireVersionMax { get; init; } = WireHeader.WireVersion;
 
     /// <summary>Returns the heartbeat interval for a ring neighbour: 150 ms, limited to between 1/12 and 1/4 of link_down.</summary>
     /// <remarks>

@@ -11,11 +11,10 @@ internal sealed class PeerSession : IDisposable
     private readonly NodeId _node;
     private ICipher[,] _ciphers;
 
-    public PeerSession(KeyRing keys, NodeId node, IncarnationId incarnation, int links, AeadAlgorithm algorithm, byte wireVersion)
+    public PeerSession(KeyRing keys, NodeId node, IncarnationId incarnation, int links, AeadAlgorithm algorithm)
     {
         Incarnation = incarnation;
         _node = node;
-        WireVersion = wireVersion;
         _algorithm = algorithm;
         _replayWindows = new ReplayWindow[links];
         for (var link = 0; link < links; link++) _replayWindows[link] = new ReplayWindow();
@@ -23,14 +22,6 @@ internal sealed class PeerSession : IDisposable
     }
 
     public IncarnationId Incarnation { get; }
-
-    /// <summary>The highest wire version that both nodes support.</summary>
-    public byte WireVersion { get; }
-
-    /// <summary>
-    /// True if node sets are encoded as lists of ids. Otherwise both nodes have the same node table, and sets are encoded as bitmasks.
-    /// </summary>
-    public bool UsesNodeIds => WireVersion >= WireHeader.FirstVersionWithNodeIds;
 
     /// <summary>True after the peer announced its shutdown. The session then accepts no more datagrams.</summary>
     public bool HasLeft { get; set; }

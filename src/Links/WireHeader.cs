@@ -30,10 +30,8 @@ internal readonly record struct WireHeader(
     /// <summary>The header format version, stored in the first byte.</summary>
     public const byte HeaderFormatVersion = 1;
 
-    /// <summary>
-    /// The first wire version that encodes node sets as lists of ids, which allows two nodes to have different node tables.
-    /// </summary>
-    public const byte FirstVersionWithNodeIds = 2;
+    /// <summary>The version of the datagram bodies, which the handshake negotiates.</summary>
+    public const byte WireVersion = 2;
 
     /// <summary>The size of an AEAD nonce in bytes.</summary>
     public const int NonceBytes = 12;

@@ -153,6 +153,11 @@ public interface INodeObserver
     {
     }
 
+    /// <summary>Reports a running node that is too old to join the ring and is quorate alone. The host must stop at once.</summary>
+    void ObsoleteRivalFound(NodeId node)
+    {
+    }
+
     /// <summary>Reports a diagnostic event for the log.</summary>
     void LogEvent(NodeLogEvent nodeEvent)
     {

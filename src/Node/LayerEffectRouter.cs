@@ -333,6 +333,12 @@ internal sealed class LayerEffectRouter(
     void ILinkEffects.IncompatiblePeerDetected(NodeId peer, string local, string remote) =>
         _host.Observer.LogEvent(new NodeLogEvent.Incompatible(peer, local, remote));
 
+    // The two nodes cannot form one ring. If each is quorate alone, only the end of one daemon prevents a split brain (I77).
+    void ILinkEffects.ObsoletePeerAnswered(NodeId peer)
+    {
+        if (quorum.State.NodesQuorateAlone.Contains(peer)) _host.Observer.ObsoleteRivalFound(peer);
+    }
+
     void ITotemEffects.Send(NodeSet targets, ReadOnlySpan<byte> packet) => links.Send(_now, targets, packet, this);
 
     void ITotemEffects.SendTo(int target, ReadOnlySpan<byte> packet) => links.SendTo(_now, _nodes[target], packet, this);

@@ -178,6 +178,7 @@ internal sealed class DaemonProcess
             RecordResources = _history.RecordResources,
             Messages = _messages,
             Expelled = OnExpelled,
+            ObsoleteRival = OnObsoleteRival,
             StopRequested = from => _stopRequested.TrySetResult($"mbr cluster stop on {_currentConfiguration.GetDisplayName(from)}"),
         };
         var origin = files.FindOrigin(_startupConfiguration.FileContent, out _);   // the install loop reports any objection
@@ -381,6 +382,11 @@ internal sealed class DaemonProcess
         ExitCode.Expelled,
         $"{_currentConfiguration.GetDisplayName(by)} expelled this node from the cluster "
         + $"({Printable.Escape(reason, Expulsion.ReasonLengthMax)}). Find the cause in that node's log before you start the daemon again."));
+
+    private void OnObsoleteRival(NodeId rival) => _expelled.TrySetResult(new RingThreadExit(
+        ExitCode.Expelled,
+        $"{_currentConfiguration.GetDisplayName(rival)} runs a daemon that is too old to form a ring with this one, and each would have "
+        + "quorum alone. Stop that daemon and upgrade it, then start both."));
 
     private void OnBridgeEnded(BridgeEnd end)
     {

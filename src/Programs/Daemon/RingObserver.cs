@@ -45,6 +45,9 @@ internal sealed class RingObserver(
     /// <summary>Called with the requesting node and its reason when this daemon is expelled.</summary>
     public Action<NodeId, string>? Expelled { get; init; }
 
+    /// <inheritdoc cref="INodeObserver.ObsoleteRivalFound"/>
+    public Action<NodeId>? ObsoleteRival { get; init; }
+
     /// <summary>Called with the requesting node when all daemons are to stop.</summary>
     public Action<NodeId>? StopRequested { get; init; }
 
@@ -171,6 +174,8 @@ internal sealed class RingObserver(
     {
         if (expulsion.Target == new ViewMember(self, incarnation)) Expelled?.Invoke(from, expulsion.Reason);
     }
+
+    public void ObsoleteRivalFound(NodeId node) => ObsoleteRival?.Invoke(node);
 
     public void OperationDone(ulong number) => _completedOperations.Add(number);
 

@@ -105,8 +105,10 @@ public sealed class PropertyTests
         var report = new ConnectivityReport(
             (uint)generated.a, generated.flag, (byte)generated.b, new NodeSet(generated.c), (uint)generated.b, (uint)generated.c,
             (uint)generated.a);
-        report.Write(bytes);
-        if (ConnectivityReport.Read(bytes) != report) return false;
+        var nodes = new NodeTable([.. Enumerable.Range(1, NodeTable.NodesMax).Select(static id => new NodeId((ushort)id))]);
+        var body = new byte[report.Bytes];
+        report.Write(body, nodes);
+        if (!ConnectivityReport.TryRead(body, nodes, out var parsed) || parsed != report) return false;
         var handshake = new HandshakeBody(
             (HandshakeKind)generated.kind,
             new Membership.Links.DatagramDestination(new NodeId((ushort)generated.a), generated.b, new LinkId((byte)generated.c)),

@@ -115,5 +115,9 @@ public sealed class AllocationTests
         public void IncompatiblePeerDetected(NodeId peer, string local, string remote)
         {
         }
+
+        public void ObsoletePeerAnswered(NodeId peer)
+        {
+        }
     }
 }

@@ -127,23 +127,16 @@ public sealed class DroppedDatagramTests
         Assert.Equal(cluster.Table.All, cluster[1].Links.ReachableNodes);
     }
 
-    [Fact]
-    public void Connectivity_report_with_unconfigured_nodes_is_dropped_as_malformed()
-    {
-        using var cluster = new TestCluster(2, TestCluster.CreateDefaultOptions() with { WireVersionMax = 1 }).StartAndWaitUntilConnected();
-
-        cluster.Inject(
-            cluster[1], LinkA, Two, new DatagramForger(cluster, Two).Seal(BitmaskHeartbeat(cluster, new NodeSet(ulong.MaxValue))));
-
-        Assert.Equal(1, cluster[1].Links.GetDropCount(DropReason.Malformed));
-    }
-
-    [Fact]
-    public void Bitmask_heartbeat_from_a_wire_version_2_peer_is_dropped_as_malformed()
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    [InlineData(3)]
+    [InlineData(6)]
+    public void Retired_kind_of_body_is_dropped_as_malformed(byte kind)
     {
         using var cluster = new TestCluster(2).StartAndWaitUntilConnected();
 
-        cluster.Inject(cluster[1], LinkA, Two, new DatagramForger(cluster, Two).Seal(BitmaskHeartbeat(cluster, cluster.Table.All)));
+        cluster.Inject(cluster[1], LinkA, Two, new DatagramForger(cluster, Two).Seal([kind, .. new byte[37]]));
 
         Assert.Equal(1, cluster[1].Links.GetDropCount(DropReason.Malformed));
     }
@@ -178,15 +171,6 @@ public sealed class DroppedDatagramTests
         Assert.True(NodeListCodec.TryRead(bytes, mine, out var set));
 
         Assert.Equal([new NodeId(7), new NodeId(65535)], mine.ToNodeIds(set));
-    }
-
-    private static byte[] BitmaskHeartbeat(TestCluster cluster, NodeSet row)
-    {
-        var body = new byte[1 + DatagramDestination.Bytes + ConnectivityReport.Bytes];
-        body[0] = (byte)DatagramBodyKind.Heartbeat;
-        new DatagramDestination(One, cluster[1].Links.Incarnation.ShortId, LinkA).Write(body.AsSpan(1));
-        new ConnectivityReport(99, true, 1, row, 1, 0, 0).Write(body.AsSpan(1 + DatagramDestination.Bytes));
-        return body;
     }
 
     [Theory]
@@ -244,17 +228,10 @@ public sealed class DroppedDatagramTests
     }
 
     [Fact]
-    public void Ring_settings_mismatch_is_reported_on_both_nodes_once_a_minute() =>
-        AssertMismatchIsReported(options => options with { RingDigest = 0xabcdef });
-
-    [Fact]
-    public void Configuration_mismatch_with_a_wire_version_1_peer_is_reported_on_both_nodes_once_a_minute() =>
-        AssertMismatchIsReported(options => options with { ConfigurationDigest = 0xabcdef, WireVersionMax = 1 });
-
-    private static void AssertMismatchIsReported(Func<LinkOptions, LinkOptions> change)
+    public void Ring_settings_mismatch_is_reported_on_both_nodes_once_a_minute()
     {
         using var cluster = new TestCluster(2);
-        cluster.Configure(cluster[2], change);
+        cluster.Configure(cluster[2], options => options with { RingDigest = 0xabcdef });
         cluster.Start();
         cluster.RunFor(TimeSpan.FromSeconds(70));
 
@@ -277,11 +254,30 @@ public sealed class DroppedDatagramTests
         cluster.Start();
         cluster.RunFor(TimeSpan.FromSeconds(1));
 
-        Assert.Contains("1-2 (product 0.1.0)", Assert.Single(cluster[1].Incompatibilities).Mine);
+        Assert.Contains("2-2 (product 0.1.0)", Assert.Single(cluster[1].Incompatibilities).Mine);
         Assert.Contains("3-4 (product 0.9.0)", cluster[1].Incompatibilities[0].Theirs);
-        Assert.Contains("1-2 (product 0.1.0)", Assert.Single(cluster[2].Incompatibilities).Theirs);
+        Assert.Contains("2-2 (product 0.1.0)", Assert.Single(cluster[2].Incompatibilities).Theirs);
         Assert.Empty(cluster[1].PeerStateChanges);
         Assert.Equal("0.9.0", cluster[1].GetPeerStatus(2).ProductVersion);
+    }
+
+    [Fact]
+    public void Peer_with_only_a_lower_wire_version_is_reported_as_obsolete_when_it_answers_a_challenge()
+    {
+        using var cluster = new TestCluster(2);
+        cluster.Configure(cluster[2], options => options with { WireVersionMin = 1, WireVersionMax = 1 });
+        cluster.ShouldDrop = datagram => datagram.To == Two;
+        cluster.Start();
+        cluster.RunFor(TimeSpan.FromSeconds(1));
+        Assert.Single(cluster[1].Incompatibilities);
+        Assert.Empty(cluster[1].ObsoletePeers);   // its hellos could be replays
+
+        cluster.ShouldDrop = _ => false;
+        cluster.RunFor(TimeSpan.FromSeconds(5));
+
+        Assert.Equal([Two], cluster[1].ObsoletePeers);
+        Assert.Empty(cluster[2].ObsoletePeers);
+        Assert.Empty(cluster[1].PeerStateChanges);
     }
 
     [Fact]

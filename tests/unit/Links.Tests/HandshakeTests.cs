@@ -128,7 +128,7 @@ public sealed class HandshakeTests
 
         Assert.Equal(1, helloBody[0]);
         Assert.Equal(incarnationBytes, helloBody[15..31]);
-        Assert.Equal((byte)DatagramBodyKind.HeartbeatWithIds, heartbeatBody[0]);
+        Assert.Equal((byte)DatagramBodyKind.Heartbeat, heartbeatBody[0]);
         Assert.Equal(2, heartbeatBody[1]); // target: node 2
     }
 

@@ -94,41 +94,6 @@ public sealed class ReconfigureTests
     }
 
     [Fact]
-    public void Wire_version_1_peer_is_reachable_only_while_the_configurations_match()
-    {
-        using var cluster = new TestCluster(3);
-        cluster.Configure(cluster[3], options => options with { WireVersionMax = 1, RingDigest = 99 });
-        cluster.StartAndWaitUntilConnected();
-        Assert.Equal((2, 1), (cluster[1].GetPeerStatus(2).WireVersion, cluster[1].GetPeerStatus(3).WireVersion));
-        Assert.Equal(("1 2 3", "1 2 3"), (NodesHeardByPeer(cluster[1], 3), NodesHeardByPeer(cluster[3], 1)));
-        cluster[1].Links.OnSuspicion(cluster.Now, cluster[1]);
-        cluster.RunFor(Second);
-        Assert.All(cluster.Nodes, node => Assert.Equal(0, node.Links.GetDropCount(DropReason.Malformed)));
-
-        cluster.Reconfigure(cluster[1], options => options with { ConfigurationDigest = 5 });
-        cluster.RunFor(Second);
-        Assert.Equal("1 2", ReachableNodes(cluster[1]));
-        Assert.Single(cluster[1].Incompatibilities);
-
-        cluster.Reconfigure(cluster[1], options => options);
-        cluster.RunFor(Second);
-        Assert.Equal("1 2 3", ReachableNodes(cluster[1]));
-    }
-
-    [Fact]
-    public void Suspicions_are_sent_to_a_wire_version_1_peer_in_the_version_1_format()
-    {
-        using var cluster = new TestCluster(4);
-        cluster.Configure(cluster[3], options => options with { WireVersionMax = 1 });
-        cluster.StartAndWaitUntilConnected();
-        TestCluster.Kill(cluster[4]);
-
-        Assert.True(cluster.RunUntil(() => cluster.Nodes.Take(3).All(node => ReachableNodes(node) == "1 2 3"), Second));
-
-        Assert.All(cluster.Nodes, node => Assert.Equal(0, node.Links.GetDropCount(DropReason.Malformed)));
-    }
-
-    [Fact]
     public void Shorter_link_down_timeout_takes_effect_without_a_restart()
     {
         using var cluster = new TestCluster(2).StartAndWaitUntilConnected();

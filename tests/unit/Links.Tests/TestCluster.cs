@@ -36,6 +36,8 @@ internal sealed class TestNode(TestCluster cluster, NodeId id) : ILinkEffects, I
 
     public List<(Instant At, NodeId Peer, string Mine, string Theirs)> Incompatibilities { get; } = [];
 
+    public HashSet<NodeId> ObsoletePeers { get; } = [];
+
     public List<(LinkId Link, NodeSet Targets, int Bytes, int SegmentBytes)> Transmits { get; } = [];
 
     public Instant NextDeadline => IsRunning && !IsFrozen ? Links.NextDeadline : Instant.Never;
@@ -66,6 +68,8 @@ internal sealed class TestNode(TestCluster cluster, NodeId id) : ILinkEffects, I
 
     public void IncompatiblePeerDetected(NodeId peer, string local, string remote) =>
         Incompatibilities.Add((cluster.Now, peer, local, remote));
+
+    public void ObsoletePeerAnswered(NodeId peer) => ObsoletePeers.Add(peer);
 
     public PeerStatus GetPeerStatus(int node) => Links.GetPeerStatuses(cluster.Now).Single(peer => peer.Node == new NodeId((ushort)node));
 }

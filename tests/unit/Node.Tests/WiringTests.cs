@@ -55,10 +55,24 @@ public sealed class WiringTests : IDisposable
         Assert.Equal(afterOne, wiring.WaitingControlMessageCount);
     }
 
+    [Theory]
+    [InlineData(QuorumMode.TwoNode, true)]
+    [InlineData(QuorumMode.Majority, false)]
+    public void Peer_that_is_too_old_for_the_ring_stops_the_host_only_if_it_is_quorate_alone(QuorumMode mode, bool stops)
+    {
+        var cluster = new TestCluster(2);
+        var (members, _, wiring) = CreateLayers(cluster, mode);
+
+        ((ILinkEffects)wiring).ObsoletePeerAnswered(members[1].Node);
+
+        Assert.Equal(stops ? [members[1].Node] : [], cluster.Nodes[0].ObsoleteRivals);
+    }
+
     public void Dispose() => _links?.Dispose();
 
     /// <summary>Creates the protocol layers of the first node of a two-node cluster. The node never receives the token.</summary>
-    private (ViewMember[] Members, TotemNode Totem, LayerEffectRouter Wiring) CreateLayers(TestCluster cluster)
+    private (ViewMember[] Members, TotemNode Totem, LayerEffectRouter Wiring) CreateLayers(
+        TestCluster cluster, QuorumMode mode = QuorumMode.Majority)
     {
         var (self, other) = (cluster.Table[0], cluster.Table[1]);
         ViewMember local = new(self, 1000), remote = new(other, 1001);
@@ -75,7 +89,7 @@ public sealed class WiringTests : IDisposable
         var totem =
             new TotemNode(new TotemOptions { Nodes = cluster.Table, Self = self }, incarnation.ShortId, 0, 2048, _links.FrameBytesMax);
         var quorum = new QuorumNode(
-            new QuorumOptions { Self = self, Voters = [new Voter(self, 1), new Voter(other, 1)] }, incarnation.ShortId, null);
+            new QuorumOptions { Self = self, Mode = mode, Voters = [new Voter(self, 1), new Voter(other, 1)] }, incarnation.ShortId, null);
         var resources = new ResourceTableAdapter(new ReplicationOptions { Self = self }, incarnation.ShortId, [], null, null);
         TableAdapter[] tables =
         [

@@ -14,7 +14,7 @@ internal static class ExitCode
     /// <summary>The state directory is in use, belongs to another node or cannot be parsed.</summary>
     public const int BadStateDirectory = 65;
 
-    /// <summary>A member of the cluster expelled this node, or its membership-corosync has failed.</summary>
+    /// <summary>A member expelled this node, the other node of a pair is too old, or membership-corosync has failed.</summary>
     public const int Expelled = 69;
 
     /// <summary>An internal error, such as a violated invariant.</summary>

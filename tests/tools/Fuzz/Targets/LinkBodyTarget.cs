@@ -38,29 +38,18 @@ internal sealed class LinkBodyTarget : FuzzTarget, IDisposable
     {
         foreach (var kind in new[] { DatagramBodyKind.Heartbeat, DatagramBodyKind.Probe, DatagramBodyKind.ProbeReply })
         {
-            var body = EncodeTargetedBody(kind, ConnectivityReport.Bytes);
-            new ConnectivityReport(5, true, 1, new NodeSet(3), 1000, 0, 0).Write(body.AsSpan(1 + DatagramDestination.Bytes));
-            yield return new SeedInput(kind.ToString().ToLowerInvariant(), body);
-        }
-
-        foreach (var kind in new[] { DatagramBodyKind.HeartbeatWithIds, DatagramBodyKind.ProbeWithIds, DatagramBodyKind.ProbeReplyWithIds })
-        {
             var report = new ConnectivityReport(5, true, 1, new NodeSet(3), 1000, 0, 0);
-            var body = EncodeTargetedBody(kind, report.BytesWithIds);
-            report.WriteWithIds(body.AsSpan(1 + DatagramDestination.Bytes), _cluster.Table);
-            yield return new SeedInput(kind.ToString().ToLowerInvariant(), body);
+            var body = EncodeTargetedBody(kind, report.Bytes);
+            report.Write(body.AsSpan(1 + DatagramDestination.Bytes), _cluster.Table);
+            yield return new SeedInput($"{kind}WithIds".ToLowerInvariant(), body);
         }
 
         yield return new SeedInput("path-probe", EncodeTargetedBody(DatagramBodyKind.PathProbe, 900));
         yield return new SeedInput("path-reply", EncodeTargetedBody(DatagramBodyKind.PathReply, 2));
-        var suspicion = new byte[1 + SuspicionBody.Bytes];
-        suspicion[0] = (byte)DatagramBodyKind.Suspicion;
-        new SuspicionBody(new NodeSet(1), TimeSpan.FromMilliseconds(300)).Write(suspicion.AsSpan(1));
-        yield return new SeedInput("suspicion", suspicion);
         var named = new SuspicionBody(new NodeSet(1), TimeSpan.FromMilliseconds(300));
-        var names = new byte[1 + named.BytesWithIds];
-        names[0] = (byte)DatagramBodyKind.SuspicionWithIds;
-        named.WriteWithIds(names.AsSpan(1), _cluster.Table);
+        var names = new byte[1 + named.Bytes];
+        names[0] = (byte)DatagramBodyKind.Suspicion;
+        named.Write(names.AsSpan(1), _cluster.Table);
         yield return new SeedInput("namedsuspicion", names);
         yield return new SeedInput("leaving", [(byte)DatagramBodyKind.Leaving]);
         yield return new SeedInput("frame", [(byte)DatagramBodyKind.Frame, .. new byte[40]]);
@@ -163,6 +152,10 @@ internal sealed class NullLinkEffects : ILinkEffects
     }
 
     public void IncompatiblePeerDetected(NodeId peer, string local, string remote)
+    {
+    }
+
+    public void ObsoletePeerAnswered(NodeId peer)
     {
     }
 }
