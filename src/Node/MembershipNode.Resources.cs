@@ -209,8 +209,7 @@ public sealed partial class MembershipNode
     public void SetGrace(TimeSpan grace) => _resources.Failover.RideThrough.SetGrace(grace);
 
     /// <inheritdoc cref="RideThrough.OnKeeperConnected"/>
-    public void SetKeeperCanSuspend(bool canSuspend, bool hasTimedPolicies = true) =>
-        _resources.Failover.RideThrough.OnKeeperConnected(canSuspend, hasTimedPolicies);
+    public void SetKeeperCanSuspend(bool canSuspend) => _resources.Failover.RideThrough.OnKeeperConnected(canSuspend);
 
     /// <inheritdoc cref="FailoverNode.OnKeeperFrozen"/>
     public void OnKeeperFrozen(Instant now, bool isFrozen, INodeEffects effects)

@@ -41,8 +41,7 @@ public sealed class RideThrough
     public void SetGrace(TimeSpan grace) => (_context.Grace, _context.HasChanged) = (grace, true);
 
     /// <summary>Reports whether a keeper can suspend resources. Call it before the keeper's inventory is passed on.</summary>
-    public void OnKeeperConnected(bool canSuspend, bool hasTimedPolicies = true) =>
-        (_policies.IsSupportedByKeeper, _policies.AreTimedPoliciesSupported) = (canSuspend, hasTimedPolicies);
+    public void OnKeeperConnected(bool canSuspend) => _policies.IsSupportedByKeeper = canSuspend;
 
     /// <summary>Reports a renewal of this node's lease.</summary>
     public void OnLeaseRenewed(Instant now, Instant until)

@@ -14,9 +14,6 @@ internal sealed class LeaseExpiryCoordinator(LocalContext context, KeeperTracker
     /// <summary>The resources run in a keeper, which can suspend them. An in-process test cluster has none.</summary>
     public bool IsSupportedByKeeper { get; set; }
 
-    /// <summary>The keeper knows <see cref="LeaseExpiryPolicy.Timed"/>. An older one would let the resource outlast its grace.</summary>
-    public bool AreTimedPoliciesSupported { get; set; }
-
     /// <summary>Starts a view. A change that the previous view did not order is dropped, and made again.</summary>
     public void OnView()
     {
@@ -44,7 +41,7 @@ internal sealed class LeaseExpiryCoordinator(LocalContext context, KeeperTracker
         var catalog = context.Table.State.Catalog;
         var neverFrozen = context.OwnResources.Where(static spec => spec.MustNotFreeze).Select(static spec => spec.Name).ToHashSet();
         var ownGraces = context.OwnResources
-            .Where(spec => spec.Grace is not null && AreTimedPoliciesSupported)
+            .Where(static spec => spec.Grace is not null)
             .ToDictionary(static spec => spec.Name, static spec => spec.Grace.GetValueOrDefault());
         var planner = new LeaseExpiryPlanner(
             catalog, context.Table.State.GetCandidates(), context.Self, context.Grace, neverFrozen, ownGraces);

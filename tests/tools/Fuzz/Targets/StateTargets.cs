@@ -37,7 +37,7 @@ internal static class QuorumRecordExamples
 
     public static QuorumRecord Managed { get; } = Wide with
     {
-        Voting = Wide.Voting with { ProtocolVersion = ProtocolVersions.Oldest, Desired = Desired },
+        Voting = Wide.Voting with { ProtocolVersion = 5, Desired = Desired },
         Pending = [Wide.Pending[0] with { Desired = Desired with { Version = 4, Ballot = 0 } }],
     };
 

@@ -1,5 +1,4 @@
 using Membership.Failover;
-using Membership.Quorum;
 using Membership.Simulation.Runs;
 using Membership.Virtual;
 using Membership.Virtual.Witness;
@@ -86,7 +85,7 @@ internal sealed class CopyWorkload(SimulationRun run) : Workload(run)
     public override void Recover()
     {
         Scenario.Recover();
-        if (Scenario.IsDestructive || Hosts[0].ActiveProtocolVersion < ProtocolFeatures.CheckedPromotions) return;
+        if (Scenario.IsDestructive) return;
         Play("damage-log", 1, Scenario.DamageLog);
         Scenario.Recover();
     }
