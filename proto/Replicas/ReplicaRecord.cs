@@ -6,8 +6,8 @@ namespace Membership.Client.Replicas;
 /// <summary>The random identity of a replica, which lasts as long as its copy of the state.</summary>
 internal readonly record struct ReplicaId(long Value)
 {
-    /// <summary>Whether the replica runs the SDK of 0.2.0, which never sets the sign bit. That bit survives in its records.</summary>
-    public bool IsLegacy => Value >= 0;
+    /// <summary>Whether the replica knows all commands and the appendix of a record, which it declares with the sign bit (R12).</summary>
+    public bool IsSupported => Value < 0;
 
     public static ReplicaId Decode(ref ReplicaDecoder source) => new(source.Number());
 
@@ -63,14 +63,14 @@ internal readonly record struct Laggard(ReplicaId Id, int DelayRounds)
 }
 
 /// <summary>The content of a state's checkpoint: the latest epoch, its format, and the replicas that hold every committed write.</summary>
-/// <remarks>The other properties form an appendix at the end of a checkpoint or message. The SDK of 0.2.0 skips and forgets it.</remarks>
+/// <remarks>The other properties form an appendix at the end of a checkpoint or message. A stored record may lack it.</remarks>
 internal sealed record ReplicaRecord(ReplicaEpoch Epoch, int Format, ReplicaEntry[] Replicas)
 {
     /// <summary>So many fit into a checkpoint beside the longest list.</summary>
     public const int LaggardsMax = 4;
     private const int Layout = 1;
 
-    /// <summary>Stands for the format of an extended state, so that the SDK of 0.2.0 refuses to join.</summary>
+    /// <summary>The marker of an extended state. It replaces the format, which is then found only in the appendix.</summary>
     private const int ExtendedFormat = int.MaxValue;
 
     public static readonly ReplicaRecord None = new(default, 0, []);
@@ -80,7 +80,7 @@ internal sealed record ReplicaRecord(ReplicaEpoch Epoch, int Format, ReplicaEntr
 
     public Laggard[] Laggards { get; init; } = [];
 
-    /// <summary>Whether the state may contain commands that the SDK of 0.2.0 does not know (R12).</summary>
+    /// <summary>Whether the record has the marker that keeps unsupported replicas out (R12). Only a new epoch may add it.</summary>
     public bool IsExtended { get; init; }
 
     /// <summary>Whether an unlisted replica may still have a read lease when this epoch begins (F3).</summary>

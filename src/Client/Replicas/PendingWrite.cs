@@ -16,8 +16,6 @@ internal sealed class PendingWrite<TResult>(byte[] command, long startedAt, bool
 
     public bool IsLone { get; } = isLone;
 
-    public bool IsExtended { get; init; }
-
     public bool IsAbandoned => _failure is not null || _isCanceled || Task.IsCompleted;
 
     public void CancelWith(CancellationToken cancellationToken) => _cancellation = cancellationToken.UnsafeRegister(

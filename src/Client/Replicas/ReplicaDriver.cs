@@ -23,7 +23,8 @@ internal abstract class ReplicaDriver : IReplicaEffects, IResumableWaiter, IAsyn
     private (ReplicaPhase Phase, string Text)? _obstacle;
 
     protected ReplicaDriver(
-        MembershipClient client, string name, ReplicaOptions options, bool awaitsDaemon, string stateType, KeyOfCommand? keyOf)
+        MembershipClient client, string name, ReplicaOptions options, bool awaitsDaemon, string stateType, KeyOfCommand? keyOf,
+        Func<byte[]>? createFirstCommand)
     {
         ArgumentNullException.ThrowIfNull(client);
         ReplicaNames.Validate(name);
@@ -38,6 +39,7 @@ internal abstract class ReplicaDriver : IReplicaEffects, IResumableWaiter, IAsyn
             UsedFormatMax = options.UsedFormatMax,
             StateType = stateType,
             Reads = freshReads,
+            CreateFirstCommand = createFirstCommand,
         };
         Core = new ReplicaCore(self, policy, this);
         Reporter = new ReplicaReporter(name, options, client.Options);

@@ -3,7 +3,8 @@ namespace Membership.Client.Replicas;
 /// <summary>The part of a replica's driver that calls the application's state.</summary>
 internal sealed class StateDriver<TState, TResult>(
     MembershipClient client, string name, ReplicaOptions? options, bool awaitsDaemon, StateHooks<TState>? hooks = null)
-    : ReplicaDriver(client, name, options ?? new ReplicaOptions(), awaitsDaemon, typeof(TState).Name, hooks?.KeyOf)
+    : ReplicaDriver(
+        client, name, options ?? new ReplicaOptions(), awaitsDaemon, typeof(TState).Name, hooks?.KeyOf, hooks?.CreateFirstCommand)
     where TState : class, IReplicatedState<TState, TResult>, new()
 {
     private const int ObstacleCharactersMax = 300;
@@ -31,17 +32,10 @@ internal sealed class StateDriver<TState, TResult>(
     public Task WaitUntilAsync(Func<TState, bool> condition, CancellationToken cancellationToken) =>
         WhenAsync(() => _published is { } state && condition(state), cancellationToken);
 
-    public Task<TResult> WriteAsync(byte[] command, CancellationToken cancellationToken) =>
-        WriteAsync(command, isExtended: false, cancellationToken);
-
-    /// <summary>Submits a write. An extended one is unknown to the SDK of 0.2.0, and is refused while such a replica runs.</summary>
-    public Task<TResult> WriteAsync(byte[] command, bool isExtended, CancellationToken cancellationToken)
+    public Task<TResult> WriteAsync(byte[] command, CancellationToken cancellationToken)
     {
         if (cancellationToken.IsCancellationRequested) return Task.FromCanceled<TResult>(cancellationToken);
-        var write = new PendingWrite<TResult>(command, Time.GetTimestamp(), isLone: _latestWrite?.Task.IsCompleted ?? true, Reporter)
-        {
-            IsExtended = isExtended,
-        };
+        var write = new PendingWrite<TResult>(command, Time.GetTimestamp(), isLone: _latestWrite?.Task.IsCompleted ?? true, Reporter);
         write.CancelWith(cancellationToken);
         lock (Gate)
         {
@@ -52,10 +46,6 @@ internal sealed class StateDriver<TState, TResult>(
             else Refuse(MembershipReason.LimitReached, $"{ReplicaLimits.QueuedBytesMax >> 20} MiB are queued. Await earlier writes first.");
         }
         SendQueued();
-
-        // The core acts on the first extended write in a step of its own, and the caller may hold the lock.
-        if (isExtended && !Core.Writes.AllowsExtended)
-            ThreadPool.UnsafeQueueUserWorkItem(static driver => driver.Resume(inline: false), this, preferLocal: false);
         return write.Task;
 
         void Refuse(MembershipReason reason, string cause) => write.Fail(ReplicatedWriteException.NotApplied(reason, cause));
@@ -127,7 +117,7 @@ internal sealed class StateDriver<TState, TResult>(
     public override void Load(IncomingTransfer transfer, int format) =>
         RunTransfer("LoadAsync", transfer.Id, () => Core.IsCurrent(transfer), async () =>
         {
-            CheckType(transfer.Offer?.StateType ?? "");
+            if (transfer.Offer is { } offer) CheckType(offer.StateType);
             using var source = new SnapshotReadStream(this, transfer);
             var loaded = await (hooks?.LoadAsync ?? TState.LoadAsync)(source, format).ConfigureAwait(false)
                 ?? throw new InvalidDataException("It returned null.");
@@ -165,7 +155,7 @@ internal sealed class StateDriver<TState, TResult>(
     private void CheckType(string donorType)
     {
         string ownType = typeof(TState).Name;
-        if (donorType.Length == 0 || donorType == ownType) return;
+        if (donorType == ownType) return;
         if (donorType == nameof(DictionaryState) || typeof(TState) == typeof(DictionaryState))
             throw new InvalidDataException($"The other replicas hold a {donorType}, and this one a {ownType}. Choose another name.");
         Reporter.Warn($"State {Name} is a {donorType} in the other replicas and a {ownType} here. Both must apply the same commands.");

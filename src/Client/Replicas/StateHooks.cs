@@ -13,6 +13,9 @@ internal sealed record StateHooks<TState>(
     /// <summary>Called under the replica's lock at each tick, while this replica is active and the first listed. It may write.</summary>
     public Action<TState>? OnTickAsFirstReplica { get; init; }
 
+    /// <inheritdoc cref="ReplicaPolicy.CreateFirstCommand"/>
+    public Func<byte[]>? CreateFirstCommand { get; init; }
+
     /// <summary>Makes the state a cache: it is named <c>@cache/NAME</c>, has fresh local reads, and starts each generation empty.</summary>
     public KeyOfCommand? KeyOf { get; init; }
 }

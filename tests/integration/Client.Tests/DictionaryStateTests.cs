@@ -15,15 +15,17 @@ public sealed class DictionaryStateTests
     public DictionaryStateTests() => _state = new DictionaryState(_time);
 
     [Fact]
-    public void Commands_and_snapshots_are_those_of_the_last_release_until_the_first_batch()
+    public void Snapshot_without_stamps_opens_with_the_versions_of_a_replica_that_applied_its_commands()
     {
         byte[] snapshot = [1, 0, 0, 0, 1, (byte)'a', 1, 0, 7];
         Assert.Equal([1, 0, 1, 0, (byte)'a', 7], Set("a", 7));
-
         _state.Apply(Set("a", 7));
 
-        Assert.Equal(snapshot, Save(_state));
-        Assert.Equal([7], Load(snapshot, _time).Find("a")?.Value);
+        var loaded = Load(snapshot, _time);
+
+        Assert.Equal([7], loaded.Find("a")?.Value);
+        Assert.Equal(GetVersion(_state, "a"), GetVersion(loaded, "a"));
+        Assert.Equal(Save(_state), Save(loaded));
     }
 
     [Fact]

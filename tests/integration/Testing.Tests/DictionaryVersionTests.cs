@@ -33,6 +33,19 @@ public sealed class DictionaryVersionTests : IAsyncLifetime
     }
 
     [Fact(Timeout = Limit)]
+    public async Task Version_does_not_match_again_after_plain_writes_have_restored_its_value()
+    {
+        var stock = await OpenAsync<int>(1);
+        await stock.SetAsync("tea", 5);
+        Assert.True(stock.TryGetValue("tea", out _, out var version));
+
+        await stock.SetAsync("tea", 4);
+        await stock.SetAsync("tea", 5);
+
+        Assert.False(await stock.TrySetAsync("tea", 9, version));
+    }
+
+    [Fact(Timeout = Limit)]
     public async Task Batch_is_applied_whole_or_not_at_all()
     {
         var stock = await OpenAsync<int>(1);

@@ -52,21 +52,19 @@ internal sealed partial class ReplicaCore
 
     private bool CanRaiseFormat => HighestCommonFormat > Known.Format;
 
-    private bool WantsExtension => Writes.AwaitsExtension && !Known.IsExtended && FindLegacyReplica() is null;
-
     /// <summary>Whether a list without the awaited replicas could commit nothing, so that dropping them would only cost copies.</summary>
     private bool LacksReplicas => IsListed && Awaited.Any() && Known.Replicas.Count(IsPresent) < Known.Minimum;
 
     private bool NeedsEpoch =>
         !MayConfirm || Known.Epoch != _log.Epoch || _stalledRounds > ReplicaLimits.LateRounds || _log.Diverged.Count > 0
         || !Known.Replicas.All(IsPresent) || (Known.Replicas.Length < ReplicaLimits.ReplicasMax && Newcomers.Any())
-        || _formatRounds >= ReplicaLimits.FormatRounds || WantsExtension || _lag.FindSlow(Known.Replicas).Any();
+        || _formatRounds >= ReplicaLimits.FormatRounds || !Known.IsExtended || _lag.FindSlow(Known.Replicas).Any();
 
     /// <summary>The unlisted replicas that have loaded the state, and have confirmed in the epoch of this replica's copy.</summary>
     private IEnumerable<ReplicaEntry> Newcomers => _roster.Responsive.Select(static peer => peer.Sender)
         .Where(peer => _log.Candidates.Contains(peer.Id) && !Known.Lists(peer.Id) && !_log.Diverged.Contains(peer.Id))
         .Where(peer => _log.Epoch.Generation == Known.Epoch.Generation && peer.Format >= Known.Format)
-        .Where(peer => !(peer.Id.IsLegacy && Known.IsExtended) && _lag.MayReturn(peer.Id, Known.Replicas))
+        .Where(peer => peer.Id.IsSupported && _lag.MayReturn(peer.Id, Known.Replicas))
         .DistinctBy(static peer => peer.Id);
 
     /// <summary>Takes the checkpoint's record and version, with those of its replicas whose exit this host can prove.</summary>
@@ -154,8 +152,6 @@ internal sealed partial class ReplicaCore
     private void Review()
     {
         _isReviewDue = false;
-        while (Writes.AwaitsExtension && IsEstablished && FindLegacyReplica() is { } legacy)
-            Writes.RefuseExtension($"It needs a newer SDK than 0.2.0 in all replicas, but {legacy.Process} has that one.");
         if (!IsOnline || _isAwaitingCheckpoint || _isWaitingForTick || IsSettled) return;
         if (_version is not { } version)
         {
@@ -171,12 +167,13 @@ internal sealed partial class ReplicaCore
     {
         if (!NeedsEpoch || (Awaited.Any() && (_graceRounds > 0 || !_roster.IsComplete))) return;
         if (LacksReplicas && !HasUnlistedPeer) return;
-        var kept = Known.Replicas.Where(replica => replica.Id == Self.Id || (IsPresent(replica) && !_log.Diverged.Contains(replica.Id)))
+        var kept = Known.Replicas
+            .Where(each => each.Id == Self.Id || (each.Id.IsSupported && IsPresent(each) && !_log.Diverged.Contains(each.Id)))
             .ToList();
         kept = [.. kept.Except([.. _lag.FindSlow(kept)])];
 
         // Any listed replica may propose. Taking turns only avoids needless epochs.
-        int turn = WantsExtension ? 0 : Math.Min(kept.FindIndex(replica => replica.Id == Self.Id), 2);
+        int turn = Math.Min(kept.FindIndex(replica => replica.Id == Self.Id), 2);
         if (_proposalRounds < (turn + (Known.Epoch == _log.Epoch ? 0 : 1)) * ReplicaLimits.TurnRounds) return;
 
         // Commits end with this replica's confirmations, which also lets the newcomers catch up.
@@ -192,7 +189,7 @@ internal sealed partial class ReplicaCore
         {
             Reserves = SelectReserves(Known.Holders.Where(replica => list.Length < 2 || _roster.IsConnected(replica.Id)), list),
             Laggards = list.Length < 2 ? [] : _lag.Update(Known, dropped.Where(replica => !_log.Diverged.Contains(replica.Id)), _roster),
-            IsExtended = Known.IsExtended || WantsExtension,
+            IsExtended = true,
             AwaitsLeases = IsCache && (dropped.Count > 0 || !sawEstablished),
         };
         Swap(record, version);
@@ -213,7 +210,7 @@ internal sealed partial class ReplicaCore
         var record = new ReplicaRecord(epoch, format, [Self])
         {
             Reserves = SelectReserves(Known.Reserves, [Self]),
-            IsExtended = !StartsEmpty && _log.Record.IsExtended,
+            IsExtended = true,
             AwaitsLeases = IsCache,
         };
         Swap(record, version);
@@ -231,10 +228,6 @@ internal sealed partial class ReplicaCore
         .. holders.Where(replica => !IsCache && !IsGone(replica.Id) && list.All(listed => listed.Id != replica.Id))
             .Take(ReplicaLimits.ReplicasMax - list.Length),
     ];
-
-    // A paused replica counts, because it will return. An absent reserve does not, because its host may be lost for good.
-    private ReplicaEntry? FindLegacyReplica() =>
-        Known.Replicas.Concat(_roster.Connected).FirstOrDefault(static replica => replica.Id.IsLegacy);
 
     private bool HasCaughtUp(ReplicaEntry newcomer) => _log.GetConfirmed(newcomer.Id) >= _log.Promised;
 

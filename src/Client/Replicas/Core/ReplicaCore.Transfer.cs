@@ -51,6 +51,13 @@ internal sealed partial class ReplicaCore
 
     private void AskForState()
     {
+        // All listed replicas are present, so no write depends on this one (R12).
+        if (Array.Find(Known.Replicas, static replica => !replica.Id.IsSupported) is { } unsupported)
+        {
+            throw new MembershipException(
+                MembershipReason.Unsupported,
+                $"The replica in {unsupported.Process} has an SDK before 0.3.0. Run all replicas on SDK 0.3.0 first, then on this one.");
+        }
         if (Self.Format < Known.Format)
         {
             if (HasState) return;   // The copy may yet be the newest, if the newer programs are rolled back.
@@ -98,8 +105,8 @@ internal sealed partial class ReplicaCore
     {
         if (_incoming is { } own && own.Id == id) own.IsAsked = true;
         EndTransfersTo(id.Newcomer);
-        bool servesEpoch = id.Newcomer.IsLegacy ? ask.Epoch == _log.Epoch : ask.Epoch.IsAtMost(_log.Epoch);
-        if (!_isFollowing || !servesEpoch || _log.Record.Replicas[0].Id != Self.Id || _log.Record.Lists(id.Newcomer)) return;
+        if (!_isFollowing || !ask.Epoch.IsAtMost(_log.Epoch) || _log.Record.Replicas[0].Id != Self.Id) return;
+        if (!id.Newcomer.IsSupported || _log.Record.Lists(id.Newcomer)) return;
         var missed = ask.Committed is { } count ? _history.FindSince(count, _ticks) : null;
         var transfer = new OutgoingTransfer(id, sender, _log.Committed) { Missed = missed };
         _outgoing.Add(transfer);
@@ -181,6 +188,7 @@ internal sealed partial class ReplicaCore
         _isReleased = _hasDiverged = false;
         _history.Restart(tail.Committed);
         Writes.FailSent(MembershipReason.NotPossibleNow, "This replica was dropped from the list, and has reloaded the state.");
+        if (policy.CreateFirstCommand is { } create) Writes.AddFirst(create());
         Follow(tail, exceptions, keepsLease: false);
     }
 

@@ -71,8 +71,8 @@ internal sealed partial class ReplicaCore(ReplicaEntry self, ReplicaPolicy polic
     private bool MayConfirm =>
         _isFollowing && _log.Epoch.Generation == Known.Epoch.Generation && !_log.Epoch.IsAtMost(_silentThrough);
 
-    /// <summary>Whether this replica is listed in an epoch that all listed replicas have begun.</summary>
-    private bool IsEstablished => MayConfirm && IsListed && _log.ConfirmedByAll is not null;
+    /// <summary>Whether this replica is listed in an extended epoch (R12) that all listed replicas have begun.</summary>
+    private bool IsEstablished => MayConfirm && IsListed && _log.Record.IsExtended && _log.ConfirmedByAll is not null;
 
     private bool AwaitsConfirmation => _log.ConfirmedByAll is null || (_log.HasEnoughReplicas && _log.Committed < _log.Count);
 
@@ -173,7 +173,7 @@ internal sealed partial class ReplicaCore(ReplicaEntry self, ReplicaPolicy polic
     /// <summary>Acts on the inputs since the last call, and sends the writes and the confirmation that are due.</summary>
     public void Flush()
     {
-        if (_isReviewDue || Writes.AwaitsExtension) Review();
+        if (_isReviewDue) Review();
         SendMissedBatches();
         SendProgress();
     }
@@ -265,7 +265,7 @@ internal sealed partial class ReplicaCore(ReplicaEntry self, ReplicaPolicy polic
         if (_awaitsLeases) effects.AwaitLeases(_log.Epoch);
         policy.Reads?.OnFollowing(tail, _exceptions.IsInDoubt, keepsLease);
         _lag.OnFollowing(tail.Record);
-        Writes.OnNewEpoch(tail.Record.IsExtended);
+        Writes.OnNewEpoch();
         if (tail.Record.Format < former.Format) Writes.FailUnsent(MembershipReason.NotPossibleNow, "A new generation has an older format.");
         if (generation == former.Epoch.Generation) return;
         _confirmedMax = 0;
@@ -276,10 +276,6 @@ internal sealed partial class ReplicaCore(ReplicaEntry self, ReplicaPolicy polic
     private void StopFollowing()
     {
         (_isFollowing, _isReviewDue) = (false, true);
-
-        // The SDK of 0.2.0 ends its transfers here.
-        _outgoing.RemoveAll(static transfer => transfer.Id.Newcomer.IsLegacy);
-        if (_incoming is { Donor.IsLegacy: true }) _incoming = null;
         _incoming?.EndBacklog();
     }
 

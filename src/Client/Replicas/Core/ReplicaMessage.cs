@@ -3,7 +3,7 @@ using System.Diagnostics;
 namespace Membership.Client.Replicas;
 
 /// <summary>A message in the group of a replicated state.</summary>
-/// <remarks>Properties that are not parameters follow the message as the SDK of 0.2.0 knows it, which ignores them.</remarks>
+/// <remarks>Properties that are not parameters are encoded last. A decoder ignores the bytes after the fields that it knows.</remarks>
 internal abstract record ReplicaMessage
 {
     private ReplicaMessage()
@@ -75,14 +75,20 @@ internal abstract record ReplicaMessage
         var beat = new Heartbeat(
             ReplicaEntry.Decode(ref source), source.Flag(), ReplicaEpoch.Decode(ref source),
             (source.Number(), source.Number(), source.Number()), source.List(ReplicaId.Decode));
+
+        // The heartbeat of an unsupported replica ends here. It must be understood, or that replica's copy could be given up (R12).
         return source.IsAtEnd ? beat : beat with { UsedFormatMax = (int)source.Number(), Obstacle = source.Text() };
     }
 
     private static Offer DecodeOffer(ref ReplicaDecoder source)
     {
         var (id, tail, exceptions) = (TransferId.Decode(ref source), LogTail.Decode(ref source), ExceptionReport.Decode(ref source));
-        var offer = new Offer(id, tail.WithAppendix(ref source), exceptions);
-        return source.IsAtEnd ? offer : offer with { IsFromLog = source.Flag(), IsEstablished = source.Flag(), StateType = source.Text() };
+        return new Offer(id, tail.WithAppendix(ref source), exceptions)
+        {
+            IsFromLog = source.Flag(),
+            IsEstablished = source.Flag(),
+            StateType = source.Text(),
+        };
     }
 
     private static Chunk DecodeChunk(ref ReplicaDecoder source, ReplicaId self)
@@ -128,7 +134,7 @@ internal abstract record ReplicaMessage
         /// <summary>Whether all listed replicas have begun the offered epoch.</summary>
         public bool IsEstablished { get; init; }
 
-        /// <summary>The name of the class that has saved the snapshot. Empty if it is unknown.</summary>
+        /// <summary>The name of the class that has saved the snapshot.</summary>
         public string StateType { get; init; } = "";
     }
 

@@ -15,6 +15,9 @@ internal sealed record ReplicaPolicy
     /// <summary>The name of the state's class.</summary>
     public string StateType { get; init; } = "";
 
+    /// <summary>Creates the command that a replica writes before any other, whenever it has loaded a copy or begun an empty one.</summary>
+    public Func<byte[]>? CreateFirstCommand { get; init; }
+
     /// <summary>Makes the state a cache, with fresh reads and empty generations.</summary>
     public ILogObserver? Reads { get; init; }
 }

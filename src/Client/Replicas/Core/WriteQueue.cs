@@ -6,9 +6,6 @@ internal interface IReplicaWrite
     /// <summary>The command. An empty one is ordered like the others, and changes nothing.</summary>
     byte[] Command { get; }
 
-    /// <summary>Whether the SDK of 0.2.0 does not know the command (R12).</summary>
-    bool IsExtended { get; }
-
     /// <summary>Whether the caller has stopped waiting.</summary>
     bool IsAbandoned { get; }
 
@@ -30,17 +27,19 @@ internal sealed class WriteQueue(ReplicaId self)
     private int _sentInEpoch;
     private long _lastNumber;
 
-    /// <summary>Whether extended writes may be sent. Until then, the first one holds back all later writes.</summary>
-    public bool AllowsExtended { get; private set; }
-
-    public bool AwaitsExtension => !AllowsExtended && _unsent.TryPeek(out var next) && next is { IsExtended: true, IsAbandoned: false };
-
     public bool TryAdd(IReplicaWrite write)
     {
         if (_unsentBytes + (_unsent.Count * (long)QueuedWriteOverheadBytes) >= ReplicaLimits.QueuedBytesMax) return false;
         _unsent.Enqueue(write);
         _unsentBytes += write.Command.Length;
         return true;
+    }
+
+    /// <summary>Puts a command before all unsent writes. No caller awaits it, so it never expires.</summary>
+    public void AddFirst(byte[] command)
+    {
+        _encoder.Clear().Bytes(command);
+        AddEncodedBatch([]);
     }
 
     /// <summary>Returns the next batch to send. Call it once the epoch's initial tail is committed: the rest is missing (R6).</summary>
@@ -50,18 +49,16 @@ internal sealed class WriteQueue(ReplicaId self)
         return _sentInEpoch < _batches.Count || TryAddBatch() ? _batches[_sentInEpoch++].Batch : null;
     }
 
-    public void OnNewEpoch(bool allowsExtended) => (_sentInEpoch, AllowsExtended) = (0, allowsExtended);
+    public void OnNewEpoch() => _sentInEpoch = 0;
 
-    public void RefuseExtension(string cause) => Dequeue().Fail(ReplicatedWriteException.NotApplied(MembershipReason.Unsupported, cause));
-
-    /// <summary>Returns the writes of a committed batch, or null if this replica does not wait for it.</summary>
+    /// <summary>Returns the writes of a committed batch, or null if no caller in this replica waits for it.</summary>
     public List<IReplicaWrite>? OnCommitted(WriteBatch batch)
     {
         if (batch.Writer != self || _batches is not [var oldest, ..] || oldest.Batch.Number != batch.Number) return null;
         _batches.RemoveAt(0);
         _batchBytes -= batch.Commands.Length + BatchHeaderBytesMax;
         _sentInEpoch = Math.Max(0, _sentInEpoch - 1);
-        return oldest.Writes;
+        return oldest.Writes.Count > 0 ? oldest.Writes : null;
     }
 
     public void FailSent(MembershipReason reason, string cause)
@@ -106,16 +103,21 @@ internal sealed class WriteQueue(ReplicaId self)
         int room = Math.Min(ReplicaLimits.BatchBytesMax, ReplicaLimits.UncommittedBytesMax - _batchBytes - BatchHeaderBytesMax);
         var writes = new List<IReplicaWrite>();
         _encoder.Clear();
-        while (_unsent.TryPeek(out var next) && _encoder.Written.Length + LengthBytesMax + next.Command.Length <= room && !AwaitsExtension)
+        while (_unsent.TryPeek(out var next) && _encoder.Written.Length + LengthBytesMax + next.Command.Length <= room)
         {
             if (Dequeue().IsAbandoned) continue;
             _encoder.Bytes(next.Command);
             writes.Add(next);
         }
         if (writes.Count == 0) return false;
+        AddEncodedBatch(writes);
+        return true;
+    }
+
+    private void AddEncodedBatch(List<IReplicaWrite> writes)
+    {
         _batches.Add((new WriteBatch(self, ++_lastNumber, PayloadBuffers.Copy(_encoder.Written.Span)), writes));
         _batchBytes += _encoder.Written.Length + BatchHeaderBytesMax;
-        return true;
     }
 
     private IReplicaWrite Dequeue()

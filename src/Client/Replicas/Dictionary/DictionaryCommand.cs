@@ -3,7 +3,7 @@ using System.Security.Cryptography;
 
 namespace Membership.Client.Replicas;
 
-/// <summary>The first byte of a command. SDK 0.2.0 knows only the first four, which are <see cref="DictionaryCommand"/>s.</summary>
+/// <summary>The first byte of a command. The first four are <see cref="DictionaryCommand"/>s.</summary>
 internal enum DictionaryAction : byte { Set = 1, Add, Update, Remove, Batch, Expire }
 
 /// <summary>A change of one key: the action, the lengths of the fingerprint and the key, the fingerprint, the key and the value.</summary>

@@ -4,10 +4,10 @@ namespace Membership.Client.Replicas;
 internal delegate void EntryChanged(ReadOnlySpan<char> key, byte[]? value);
 
 /// <summary>The entries of a replicated dictionary, with serialized values.</summary>
-/// <remarks>Until it applies its first <see cref="BatchCommand"/>, it has no stamps, and its snapshots are those of SDK 0.2.0.</remarks>
+/// <remarks>Until it applies its first <see cref="BatchCommand"/>, all stamps are 0. Every replica must keep to that rule.</remarks>
 internal sealed class DictionaryState(TimeProvider time) : IReplicatedState<DictionaryState, bool>
 {
-    /// <summary>Starts a snapshot with stamps. SDK 0.2.0 would take it for the count, and fail at the end of the stream.</summary>
+    /// <summary>Starts a snapshot with stamps. A snapshot without them starts with its number of entries.</summary>
     private const int StampedLayout = int.MaxValue;
 
     private readonly EntryTable<StoredEntry> _entries = new();
@@ -82,18 +82,14 @@ internal sealed class DictionaryState(TimeProvider time) : IReplicatedState<Dict
         return target =>
         {
             using var writer = new BinaryWriter(target);
-            if (stamp != 0)
-            {
-                writer.Write(StampedLayout);
-                writer.Write(stamp);
-            }
+            writer.Write(StampedLayout);
+            writer.Write(stamp);
             writer.Write(count);
             foreach (var (key, entry) in entries)
             {
                 writer.Write(key);
                 writer.Write((ushort)entry.Value.Length);
                 writer.Write(entry.Value);
-                if (stamp == 0) continue;
                 writer.Write(entry.Stamp);
                 writer.Write(_schedule.ToRemainder(entry.Expiry?.Deadline ?? TimeSpan.MaxValue).Ticks);
             }

@@ -10,8 +10,7 @@ namespace Membership.Client;
 /// <remarks>
 /// Reads are local and may be stale, and each deserializes a new value. An enumeration shows one moment, in no particular order. Writes
 /// behave like <see cref="Replica{TState, TResult}.WriteAsync"/>. A key and its serialized value have at most 63 KiB together.
-/// Each write replaces the entry's time to live, so a write without one makes the entry permanent. Writes with a version, a time to live
-/// or a batch are refused while a replica with SDK 0.2.0 runs, and after the first of them no such replica can join.
+/// Each write replaces the entry's time to live, so a write without one makes the entry permanent.
 /// </remarks>
 /// <example>
 /// <code>
@@ -38,6 +37,9 @@ public sealed class ReplicatedDictionary<TValue> : IReplica, IReadOnlyDictionary
             () => new(time), (source, _) => Task.FromResult(DictionaryState.Load(source, time)), static state => state.Schedule)
         {
             OnTickAsFirstReplica = RemoveExpired,
+
+            // An empty batch starts the stamps, without which a value that is written again has its former version.
+            CreateFirstCommand = static () => BatchCommand.Encode([]),
         };
         _driver = new StateDriver<DictionaryState, bool>(client, name, options, awaitsDaemon, hooks) { OnPublished = OnPublished };
         _driver.Start();
@@ -152,16 +154,8 @@ public sealed class ReplicatedDictionary<TValue> : IReplica, IReadOnlyDictionary
         {
             var current = Find(key);
             var value = current is { } found ? update(key, _codec.Decode(found.Value)) : addValue;
-
-            // The stored bytes are all that the result depends on, and SDK 0.2.0 can compare those.
-            var write = (timeToLive, current) switch
-            {
-                (null, null) => TryAddAsync(key, value, cancellationToken),
-                (null, { Value: var stored }) => WriteAsync(
-                    DictionaryAction.Update, key, _codec.Encode(value), DictionaryCommand.GetFingerprint(stored), cancellationToken),
-                _ => TrySetAsync(key, value, current?.ComputeVersion() ?? EntryVersion.None, timeToLive, cancellationToken),
-            };
-            return (await write.ConfigureAwait(false), value);
+            var version = current?.ComputeVersion() ?? EntryVersion.None;
+            return (await TrySetAsync(key, value, version, timeToLive, cancellationToken).ConfigureAwait(false), value);
         }
     }
 
@@ -242,7 +236,7 @@ public sealed class ReplicatedDictionary<TValue> : IReplica, IReadOnlyDictionary
         foreach (var step in steps) step.Validate();
         try
         {
-            return _driver.WriteAsync(BatchCommand.Encode(steps), isExtended: true, cancellationToken);
+            return _driver.WriteAsync(BatchCommand.Encode(steps), cancellationToken);
         }
         catch (ReplicatedWriteException tooLarge)
         {
@@ -251,7 +245,7 @@ public sealed class ReplicatedDictionary<TValue> : IReplica, IReadOnlyDictionary
     }
 
     private void RemoveExpired(DictionaryState state) =>
-        state.RemoveExpired(command => _driver.WriteAsync(command, isExtended: true, CancellationToken.None));
+        state.RemoveExpired(command => _driver.WriteAsync(command, CancellationToken.None));
 
     private void OnPublished(DictionaryState state)
     {

@@ -4,7 +4,7 @@ using System.Security.Cryptography;
 namespace Membership.Client.Replicas;
 
 /// <summary>A serialized value of a replicated dictionary.</summary>
-/// <param name="Stamp">Identifies the write. 0 if it preceded the first extended command, since 0.2.0's snapshots have no stamps.</param>
+/// <param name="Stamp">Identifies the write. 0 if it preceded the first <see cref="BatchCommand"/> of the state.</param>
 internal readonly record struct StoredEntry(byte[] Value, long Stamp, Expiry? Expiry)
 {
     /// <summary>Includes the value, because a stamp may be 0, and a generation that lacks the latest writes repeats their stamps.</summary>

@@ -62,8 +62,6 @@ internal sealed class ModelReplica : IReplicaEffects
 
     public int Saves { get; private set; }
 
-    public int Refused { get; private set; }
-
     public int Releases { get; private set; }
 
     public int Losses { get; private set; }
@@ -82,10 +80,10 @@ internal sealed class ModelReplica : IReplicaEffects
         Reader?.CompleteReads();
     }
 
-    public void Write(bool isExtended = false)
+    public void Write()
     {
         Outstanding++;
-        Feed(core => core.Writes.TryAdd(new ModelWrite(this, ++_lastWrite, isExtended)));
+        Feed(core => core.Writes.TryAdd(new ModelWrite(this, ++_lastWrite)));
     }
 
     /// <summary>The callers of all outstanding writes stop waiting.</summary>
@@ -198,11 +196,9 @@ internal sealed class ModelReplica : IReplicaEffects
         core.OnLoaded(transfer);
     });
 
-    private sealed class ModelWrite(ModelReplica replica, long write, bool isExtended) : IReplicaWrite
+    private sealed class ModelWrite(ModelReplica replica, long write) : IReplicaWrite
     {
         public byte[] Command => BitConverter.GetBytes(write);
-
-        public bool IsExtended => isExtended;
 
         public bool IsAbandoned => write <= replica._abandonedThrough;
 
@@ -211,7 +207,6 @@ internal sealed class ModelReplica : IReplicaEffects
             if (IsAbandoned) return;
             replica.Outstanding--;
             if (failure.IsIndeterminate) return;
-            replica.Refused++;
             replica._report(history => history.OnRefused(write));
         }
     }

@@ -230,28 +230,87 @@ public sealed class ReplicaRuleTests
     }
 
     [Fact]
-    public void Extended_write_is_refused_beside_an_old_SDK_and_then_keeps_it_out()
+    public void Every_record_declares_a_format_that_unsupported_replicas_refuse()
+    {
+        var world = new ReplicaWorld(1).Settle();
+        var first = world.Record;
+
+        Assert.All([first, new ReplicaWorld(3).Settle().Record], static record =>
+        {
+            var withoutAppendix = new ReplicaDecoder(record.ToBytes());
+            Assert.Equal((int.MaxValue, 1), (ReplicaRecord.Decode(ref withoutAppendix).Format, record.Format));
+        });
+        Assert.Equal(1, first.Epoch.Number);
+    }
+
+    [Fact]
+    public void Write_waits_until_an_epoch_without_the_marker_is_replaced()
     {
         var world = new ReplicaWorld(3).Settle();
-        world.Replace(0, isLegacy: true);
-        var writer = world.Settle().Replicas[2];
+        var writer = world.Replicas.Single(replica => replica.Id == world.Record.Replicas[^1].Id);
+        world.RefusesSwaps = true;
 
-        world.DropByFreezing(0);
-        writer.Write(isExtended: true);
+        BeginEpochWithoutMarker(world, world.Record.Replicas);
         writer.Write();
-        world.Run(1);
-        Assert.Equal((1, 0, false), (writer.Refused, writer.Outstanding, world.Record.IsExtended));
-        world.Replace(0);
+        Assert.Equal((ReplicaPhase.Recovering, 0), (writer.Core.Phase, writer.Outbox.Count));
+        world.RefusesSwaps = false;
         world.Settle();
-        writer.Write(isExtended: true);
-        world.Drain();
-        Assert.Equal((1, 0, true), (writer.Refused, writer.Outstanding, world.Record.IsExtended));
-        world.Replace(0, isLegacy: true);
+
+        Assert.Equal((true, 3, 1), (world.Record.IsExtended, world.Record.Replicas.Length, world.Record.Epoch.Generation.Number));
+    }
+
+    [Fact]
+    public void Newcomer_refuses_a_state_that_lists_an_unsupported_replica()
+    {
+        var world = new ReplicaWorld(2);
+        world.Replace(0, isSupported: false);
+        world.Replace(1);
+        world.Group.Form(world.Nodes);
+
+        var refusal = Assert.Throws<MembershipException>(() => world.Run(10));
+
+        Assert.Equal(MembershipReason.Unsupported, refusal.Reason);
+        Assert.Contains("on n0 has an SDK before 0.3.0. Run all replicas on SDK 0.3.0 first", refusal.Message, StringComparison.Ordinal);
+        Assert.Equal((world.Replicas[0].Id, false), (Assert.Single(world.Record.Replicas).Id, world.Replicas[1].Core.HasState));
+    }
+
+    [Fact]
+    public void Unsupported_newcomer_gets_no_copy()
+    {
+        var world = new ReplicaWorld(3).Settle();
+
+        world.Replace(0, isSupported: false);
         world.Run(40);
 
-        var asReadByOldSdk = new ReplicaDecoder(world.Record.ToBytes());
-        Assert.Equal(int.MaxValue, ReplicaRecord.Decode(ref asReadByOldSdk).Format);
-        Assert.Equal((1, 2), (world.Record.Format, world.Record.Replicas.Length));
+        Assert.Equal((false, 2), (world.Replicas[0].Core.HasState, world.Record.Replicas.Length));
+    }
+
+    [Fact]
+    public void Unsupported_replica_is_dropped_if_another_proposer_has_listed_it()
+    {
+        var world = new ReplicaWorld(3).Settle();
+        world.Replace(0, isSupported: false);
+        world.Run(40);
+        var unsupported = world.Replicas[0];
+
+        // Its next request is never served, so that it only answers heartbeats.
+        world.IgnoresRequestsOf = unsupported.Id;
+        BeginEpochWithoutMarker(world, [.. world.Record.Replicas, unsupported.Core.Self]);
+        world.Run(10);
+
+        Assert.Equal((true, false), (world.Record.IsExtended, world.Record.Lists(unsupported.Id)));
+        Assert.All(world.Replicas[1..], static replica => Assert.Equal(ReplicaPhase.Active, replica.Core.Phase));
+    }
+
+    [Fact]
+    public void Record_without_an_appendix_opens_and_gets_no_marker_from_a_removal()
+    {
+        var stored = new ReplicaWorld(2).Settle().Record with { IsExtended = false, Format = 3 };
+
+        var read = ReplicaRecord.Parse(stored.Encode(new ReplicaEncoder()).Written.Span, mayBeStale: false);
+        var rewritten = ReplicaRecord.Parse(read.Without(stored.Replicas[0].Id).ToBytes(), mayBeStale: false);
+
+        Assert.Equal((3, false, stored.Replicas[1]), (rewritten.Format, rewritten.IsExtended, Assert.Single(rewritten.Replicas)));
     }
 
     [Fact]
@@ -269,5 +328,15 @@ public sealed class ReplicaRuleTests
 
         Assert.Single(world.Replicas, static replica => replica.Core.Phase == ReplicaPhase.TooManyReplicas);
         Assert.InRange(record.ToBytes().Length, 0, Checkpoint.ValueBytesMax);
+    }
+
+    /// <summary>Acts as a proposer on SDK 0.3.0 does until its first write with a version, a time to live or a batch.</summary>
+    private static void BeginEpochWithoutMarker(ReplicaWorld world, ReplicaEntry[] list)
+    {
+        var record = new ReplicaRecord(world.Record.Epoch with { Number = world.Record.Epoch.Number + 1 }, 1, list);
+        var proposer = world.Replicas[^1];
+        world.Store(record);
+        ((IReplicaEffects)proposer).Multicast(new ReplicaMessage.Begin(new LogTail(record, proposer.Core.Counts.Committed, [])));
+        world.Drain();
     }
 }

@@ -50,7 +50,7 @@ public sealed class ReplicaSearchTests
             (300, node => Repeat(() => world.Group.DeliverNext(node))),
             (random.Next(50, 300), Awake(replica => replica.ReadInbox(random.Next(1, 16)))),
             (random.Next(10, 200), Awake(static replica => replica.Feed(static core => core.OnTick()))),
-            (random.Next(5, 60), Awake(replica => replica.Write(isExtended: random.Next(200) == 0))),
+            (random.Next(5, 60), Awake(static replica => replica.Write())),
             (random.Next(20, 200), Awake(static replica => replica.Transfer())),
             (random.Next(2, 60), world.ReportQuorum),
             (150, node => world.SendRequest(node, timesOut: random.Next(10) == 0)),

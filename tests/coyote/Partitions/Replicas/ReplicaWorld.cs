@@ -43,16 +43,18 @@ internal sealed class ReplicaWorld
 
     public bool RefusesSwaps { get; set; }
 
+    public ReplicaId? IgnoresRequestsOf { get; set; }
+
     /// <summary>Requests on their way to the checkpoint, and answers on their way back.</summary>
     public List<Action> InTransit { get; } = [];
 
     public ReplicaRecord Record => ReplicaCheckpoint.Parse(_checkpoint);
 
     /// <summary>Kills a process and starts another. With another host name, the new one cannot prove the exit.</summary>
-    public void Replace(int node, string? host = null, int format = 1, ReplicaPolicy? policy = null, bool isLegacy = false)
+    public void Replace(int node, string? host = null, int format = 1, ReplicaPolicy? policy = null, bool isSupported = true)
     {
         _history.OnDeath(Replicas[node].Id);
-        Replicas[node] = CreateReplica(host ?? $"n{node}", format, policy, isLegacy);
+        Replicas[node] = CreateReplica(host ?? $"n{node}", format, policy, isSupported);
         Group.Rejoin(node);
     }
 
@@ -71,7 +73,7 @@ internal sealed class ReplicaWorld
     public bool SendRequest(int node, bool timesOut = false)
     {
         var replica = Replicas[node];
-        if (!replica.Requests.TryDequeue(out var request)) return false;
+        if (replica.Id == IgnoresRequestsOf || !replica.Requests.TryDequeue(out var request)) return false;
         if (timesOut || !Group.IsQuorate(node)) replica.Feed(static core => core.OnCheckpointFailed());
         if (!Group.IsQuorate(node)) return true;
         InTransit.Add(() =>
@@ -190,7 +192,7 @@ internal sealed class ReplicaWorld
         }
     }
 
-    private ModelReplica CreateReplica(string host, int format, ReplicaPolicy? policy = null, bool isLegacy = false) => new(
-        new ReplicaEntry(new ReplicaId(isLegacy ? ++_lastId : -++_lastId), format, _minimum, new ReplicaProcess(host, _lastId)),
+    private ModelReplica CreateReplica(string host, int format, ReplicaPolicy? policy = null, bool isSupported = true) => new(
+        new ReplicaEntry(new ReplicaId(isSupported ? -++_lastId : ++_lastId), format, _minimum, new ReplicaProcess(host, _lastId)),
         policy ?? _policy, _isCache, () => Now, report => report(_history));
 }
