@@ -53,12 +53,12 @@ public sealed class PastStateTests
     }
 
     [Fact]
-    public async Task Resource_is_down_before_its_node_is_declared_lost_even_in_the_history_of_an_earlier_release()
+    public async Task Resource_is_down_before_its_node_is_declared_lost()
     {
         HistoryEvent[] events =
         [
-            new() { UnixMs = GetUnixMs("11:00:00"), Kind = "resource", About = { "web", "n1" }, Id = "web 1 Running" },
-            new() { UnixMs = GetUnixMs("11:10:03"), Kind = "resource", About = { "web" }, Id = "web 2 Running", SilentMs = 3000 },
+            new() { UnixMs = GetUnixMs("11:00:00"), Kind = "resource", About = { "web", "n1" }, State = "running" },
+            new() { UnixMs = GetUnixMs("11:10:03"), Kind = "resource", About = { "web" }, State = "running", SilentMs = 3000 },
         ];
 
         Assert.Equal("running", (await WhyAsync(events, "web", "11:09:59", "--json")).Json.GetProperty("state").GetString());

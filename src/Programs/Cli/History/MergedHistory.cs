@@ -79,7 +79,7 @@ internal sealed class MergedHistory
     public MergedHistory Where(Func<MergedEvent, bool> predicate) => new(Nodes, [.. Events.Where(predicate)], ClockWarnings);
 
     /// <summary>
-    /// Returns what is the same in all records of an event. An earlier release may record a node as lost that the others saw leave.
+    /// Returns what is the same in all records of an event. A stored history may have a node as lost that the others saw leave.
     /// </summary>
     private static string GetKey(HistoryEvent historyEvent) => (historyEvent.Kind, historyEvent.Id.Split(' ')) switch
     {

@@ -18,10 +18,10 @@ internal sealed record PastResourceState(MergedEvent? Current, MergedEvent? Next
     internal sealed record OutagePeriod(DateTimeOffset Since, DateTimeOffset? Until, string Cause);
 
     /// <summary>True if the resource was already down, although the cluster still took it to be running.</summary>
-    public bool IsDownUnnoticed => Outage is not null && Current is { } current && GetState(current.Event) == Running;
+    public bool IsDownUnnoticed => Outage is not null && Current is { } current && current.Event.State == Running;
 
     /// <summary>The stable code of the state: that of <c>HistoryEvent.state</c>, or <c>down</c>. Null if there is no record.</summary>
-    public string? State => IsDownUnnoticed ? "down" : Current is { } current ? GetState(current.Event) : null;
+    public string? State => IsDownUnnoticed ? "down" : Current is { } current ? current.Event.State : null;
 
     /// <summary>Returns true if the event is a change of the resource's state. A node may have the same name as a resource.</summary>
     public static bool IsChangeOf(HistoryEvent historyEvent, string name) =>
@@ -36,7 +36,7 @@ internal sealed record PastResourceState(MergedEvent? Current, MergedEvent? Next
 
         // The changes from that time to the end of the outage. The last one knows the most about when and why it began.
         var (current, later) = (changes[index], changes.Skip(index + 1).ToList());
-        var end = later.Find(static change => GetState(change.Event) is Running or "removed" || change.Event.LearnedLate);
+        var end = later.Find(static change => change.Event.State is Running or "removed" || change.Event.LearnedLate);
         var outage = end is { Event.SilentMs: > 0 }
             ? new OutagePeriod(end.At.AddMilliseconds(-end.Event.SilentMs), end.At, end.Event.Cause)
             : FindOpenOutage([current, .. later.TakeWhile(change => change != end)], end);
@@ -49,17 +49,9 @@ internal sealed record PastResourceState(MergedEvent? Current, MergedEvent? Next
     private static OutagePeriod? FindOpenOutage(List<MergedEvent> changes, MergedEvent? end)
     {
         // A resource that is reported as running without downtime had never stopped.
-        if (end is { Event.LearnedLate: false } && GetState(end.Event) == Running) return null;
+        if (end is { Event.LearnedLate: false } && end.Event.State == Running) return null;
         return changes.FindLast(static change => change.Event.DownMs > 0) is { } last
             ? new OutagePeriod(last.At.AddMilliseconds(-last.Event.DownMs), null, last.Event.Cause)
             : null;
     }
-
-    /// <summary>Earlier releases recorded the state only in the id: "web 1f Running", or "web removed DIGEST".</summary>
-    private static string GetState(HistoryEvent change) => change.State.Length > 0 ? change.State : change.Id.Split(' ') switch
-    {
-        [_, "removed", _] => "removed",
-        [_, _, var state] => state.ToLowerInvariant(),
-        _ => "",
-    };
 }

@@ -82,11 +82,22 @@ internal sealed class HistoryFile(string directory, Action onDiskError)
             // The deserializer allows null items in lists, and sets an absent optional key to null instead of its default.
             var read = JsonSerializer.Deserialize(line, HistoryEntryJson.Default.HistoryEntry);
             if (read is null || read.About.Concat(read.Members ?? []).Any(static name => name is null)) return null;
-            return read with { Reason = read.Reason ?? "", Id = read.Id ?? "" };
+            read = read with { Reason = read.Reason ?? "", Id = read.Id ?? "" };
+            return read is { State: null, Kind: HistoryEntry.ResourceKind or HistoryEntry.TransitionKind }
+                ? read with { State = FindStateInId(read.Id) }
+                : read;
         }
         catch (JsonException)
         {
             return null;   // the line was truncated by a crash or a full disk
         }
     }
+
+    /// <summary>An entry without <c>state</c> has its resource's state only in the id: "web 1f Running", or "web removed DIGEST".</summary>
+    private static string? FindStateInId(string id) => id.Split(' ') switch
+    {
+        [_, "removed", _] => "removed",
+        [_, _, var state] => state.ToLowerInvariant(),
+        _ => null,
+    };
 }

@@ -25,6 +25,18 @@ public sealed class HistoryFileTests : IDisposable
         Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(CurrentFile));
     }
 
+    [Theory]
+    [InlineData("resource", "web 1f Running", "running")]
+    [InlineData("transition", "web 1f Starting", "starting")]
+    [InlineData("resource", "web removed 9f3c", "removed")]
+    [InlineData("view", "1.2a n1 lost", null)]
+    public void Resource_entry_without_a_state_gets_the_state_in_its_id(string kind, string id, string? state)
+    {
+        File.WriteAllText(CurrentFile, $$"""{"at":"2026-12-21T11:00:00Z","kind":"{{kind}}","text":"","about":["web"],"id":"{{id}}"}""");
+
+        Assert.Equal(state, Assert.Single(Open().Read()).State);
+    }
+
     [Fact]
     public void History_size_is_bounded_and_the_oldest_entries_are_dropped_first()
     {
