@@ -23,7 +23,7 @@ internal static class DaemonErrorCodes
     /// <summary>Waiting for the lock would deadlock.</summary>
     public const string LockDeadlock = "LOCK_DEADLOCK";
 
-    /// <summary>The daemon does not know the requested action on a resource. The SDK always sends one, so the daemon is older.</summary>
+    /// <summary>The daemon does not know the requested action on a resource.</summary>
     public const string UnknownResourceAction = "RESOURCE_ACTION";
 
     /// <summary>

@@ -19,7 +19,6 @@ public sealed class HistoryClient
     /// <summary>Gets the daemon's recent quorum and resource inputs and decisions as a file for <c>mbr replay</c>.</summary>
     /// <param name="withoutText">True to omit names, commands and the last output of processes.</param>
     /// <param name="cancellationToken">Cancels the wait for the response.</param>
-    /// <remarks>Fails with <see cref="MembershipReason.Unsupported"/> if the daemon is too old to support this call.</remarks>
     public async Task<ReadOnlyMemory<byte>> GetDecisionsAsync(bool withoutText = false, CancellationToken cancellationToken = default) =>
         (await _client
             .CallAsync(
@@ -28,7 +27,6 @@ public sealed class HistoryClient
             .ConfigureAwait(false)).File.Memory;
 
     /// <summary>Gets the history events that match the request, oldest first.</summary>
-    /// <remarks>Fails with <see cref="MembershipReason.Unsupported"/> if the daemon is too old to support this call.</remarks>
     public Task<GetHistoryResponse> GetAsync(GetHistoryRequest request, CancellationToken cancellationToken = default) =>
         _client.CallAsync("Reading the history", call => _service.GetHistoryAsync(request, call), cancellationToken);
 }

@@ -25,7 +25,6 @@ public sealed class WhatIfClient
     /// <summary>
     /// Simulates a scenario. Failures and returning nodes are applied together, followed by operator commands in the given order.
     /// </summary>
-    /// <remarks>Fails with <see cref="MembershipReason.Unsupported"/> if the daemon is too old to support this call.</remarks>
     /// <param name="suppositions">The events of the scenario. At least one is required.</param>
     /// <param name="cancellationToken">Cancels the wait for the response.</param>
     public Task<SimulateResponse> SimulateAsync(IEnumerable<Supposition> suppositions, CancellationToken cancellationToken = default) =>

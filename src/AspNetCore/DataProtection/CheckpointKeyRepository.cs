@@ -58,7 +58,7 @@ internal sealed class CheckpointKeyRepository(MembershipClient client, string na
         if (protocolVersion >= SecretsProtocolVersion) return;
         throw new MembershipException(
             MembershipReason.NotPossibleNow,
-            "No Data Protection key is stored until all nodes run Membership 0.3.0 or later, because older daemons would show it to the "
+            "No Data Protection key is stored until the cluster runs protocol version 7, because a daemon could show it to the "
             + "role read. Finish the upgrade; see mbr status.");
     }
 

@@ -38,7 +38,7 @@ internal sealed class DaemonSelector : IDisposable
         if (_endpoints is [var only]) FastPathAddress = FastPathAddress.FromEndpoint(only, options);
         else
         {
-            // An older daemon refuses a request whose scheme differs from that of its connection. The host is never resolved.
+            // The scheme is that of the connections. The host is never resolved.
             var address = _endpoints.All(static endpoint => endpoint.RequiresTls) ? "https://localhost" : "http://localhost";
             _channels.Add(ClientChannel.Open(address, token => ConnectAsync(options, token), Endpoint.MaxReceiveBytes));
         }

@@ -8,7 +8,6 @@ namespace Membership.Client;
 /// </summary>
 /// <remarks>
 /// A change returns once it is committed in the total order; use <see cref="WatchAsync"/> to see when the node is off. Calls fail with
-/// <see cref="MembershipReason.Unsupported"/> if the daemon is too old to support fencing, and with
 /// <see cref="MembershipReason.NotPossibleNow"/> if there is no quorum or the node has no fence device.
 /// </remarks>
 /// <example>

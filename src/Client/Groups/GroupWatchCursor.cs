@@ -73,10 +73,6 @@ internal sealed class GroupWatchCursor(string group, GroupWatchOptions options)
     {
         bool isFirst = _isAwaitingFirstResponse;
         _isAwaitingFirstResponse = false;
-        if (isFirst && response.Boot.Length == 0 && (_hasReceivedResponse || Position > 0))
-            throw new SubscriptionCutException(
-                0, Position,
-                $"The daemon is too old to resume the watch of group {group}. The watch missed the events after position {Position}.");
         if (isFirst && _hasReceivedResponse && Position == 0)
             throw new SubscriptionCutException(
                 0, 0,

@@ -64,7 +64,7 @@ public interface ILockClient
     /// <remarks>
     /// Changes in quick succession are coalesced. A lost connection yields a snapshot whose <see cref="LockSnapshot.IsCurrent"/> is false.
     /// </remarks>
-    /// <exception cref="MembershipException">The daemon is unreachable at first, denies access or is too old to watch locks.</exception>
+    /// <exception cref="MembershipException">The daemon is unreachable at first, or denies access.</exception>
     IAsyncEnumerable<LockSnapshot> WatchAsync(string name, CancellationToken cancellationToken = default);
 
     /// <inheritdoc cref="LockClient.WhyAsync"/>

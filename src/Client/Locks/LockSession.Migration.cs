@@ -43,12 +43,11 @@ internal sealed partial class LockSession
     }
 
     /// <summary>Handles a daemon's first response, and migrates the session if this is the call that it was waiting for.</summary>
-    public void OnOpened(LockSessionCall call, LockOpened opened)
+    public void OnOpened(LockSessionCall call)
     {
         lock (_gate)
         {
             HasEverConnected = true;
-            if (_hello.LeaseMs > 0 && !opened.ChosenLeases) _chosenLease.WarnOfLack("the daemon is an older release");
             if (call == _nextCall) TryMigrate();
         }
     }

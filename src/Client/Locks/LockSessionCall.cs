@@ -145,7 +145,7 @@ internal sealed class LockSessionCall
             _writer.Start(_fastPath);
         }
 
-        _session.OnOpened(this, opened);
+        _session.OnOpened(this);
         if (_fastPath is not { } socket) return;
         // Do not spin on a single CPU, which the daemon needs to produce the response.
         if (Environment.ProcessorCount > 1) socket.SpinPolicy = new ResponseSpinPolicy(_options.LockPollMax);

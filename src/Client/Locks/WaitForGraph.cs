@@ -20,7 +20,6 @@ internal static class WaitForGraph
     /// <param name="ownElections">The names of the elections in which the requesting client takes part.</param>
     public static string ExplainUnavailableLock(string name, ListLocksResponse all, V1.LockPlace? own, HashSet<string> ownElections)
     {
-        MarkElectionWaiters(all.Locks, ownElections);
         var holder = all.Locks.FirstOrDefault(status => status.Name == name)?.Holders.FirstOrDefault();
         if (!all.Quorate) return $"{name}: this node cannot grant locks now, because it is not in a quorate view that has the lock table.";
         if (holder is null && all.UnlistedLeases > 0) return $"{name}: a client with a long lease may hold it; the daemons have restarted.";
@@ -70,16 +69,6 @@ internal static class WaitForGraph
 
     private static string Describe(V1.LockPlace holder) =>
         $"client {holder.Session} on node {holder.Node}{(ClientProcess.FromProto(holder.Client) is { } process ? $" ({process})" : "")}";
-
-    /// <summary>
-    /// Marks election waiters for an older daemon that does not report them. The client knows its own elections and treats their other
-    /// waiters as candidates.
-    /// </summary>
-    private static void MarkElectionWaiters(IEnumerable<LockStatus> locks, HashSet<string> ownElections)
-    {
-        var waiting = locks.Where(status => ownElections.Contains(status.Name)).SelectMany(static status => status.Waiting);
-        foreach (var waiter in waiting.Where(static waiter => !waiter.HasElection)) waiter.Election = true;
-    }
 
     /// <summary>Removes the edges to clients that are not waiting. These cannot be part of a cycle, and are nearly all edges.</summary>
     private static int PruneDeadEnds(List<WaitForEdge> waits)

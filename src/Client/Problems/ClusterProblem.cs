@@ -28,7 +28,7 @@ public sealed record ClusterProblem(
     /// <summary>Whether an operator has temporarily hidden (silenced) the problem.</summary>
     public bool IsHidden => HiddenFor > TimeSpan.Zero;
 
-    /// <summary>For an outage or a lack of quorum, the deadline or the remedies. Null otherwise, and with an older daemon.</summary>
+    /// <summary>For an outage or a lack of quorum, the deadline or the remedies. Null otherwise.</summary>
     public ClusterOutlook? Outlook { get; init; }
 
     /// <summary>The id of the problem that stands for this one, because both have one cause. Empty if there is none.</summary>

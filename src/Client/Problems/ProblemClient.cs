@@ -24,10 +24,7 @@ public sealed class ProblemClient : IProblemClient
         _client = client;
     }
 
-    /// <summary>
-    /// Lists the current problems, most severe first and hidden ones last. A daemon that predates the problem list returns none; use
-    /// <see cref="MembershipClient.GetStatusAsync"/> instead.
-    /// </summary>
+    /// <summary>Lists the current problems, most severe first and hidden ones last.</summary>
     public async Task<IReadOnlyList<ClusterProblem>> ListAsync(CancellationToken cancellationToken = default)
     {
         var status = await _client.GetStatusAsync(cancellationToken).ConfigureAwait(false);

@@ -8,8 +8,7 @@ namespace Membership.Client;
 /// </summary>
 /// <remarks>
 /// A change returns once it is committed in the total order; use <see cref="WaitAsync"/> to wait until the resource reaches its target.
-/// Calls fail with <see cref="MembershipReason.Unsupported"/> if the daemon is too old to support resources, with
-/// <see cref="MembershipReason.NotFound"/> if the resource or node is not configured, and with
+/// Calls fail with <see cref="MembershipReason.NotFound"/> if the resource or node is not configured, and with
 /// <see cref="MembershipReason.NotPossibleNow"/> if, for example, there is no quorum.
 /// </remarks>
 /// <example>
@@ -54,7 +53,7 @@ public sealed class ResourceClient : IResourceClient
     /// <remarks>
     /// A node with <see cref="ResourceNode.KeeperMissing"/> cannot start resources until its membership-keeper is started. A node with
     /// <see cref="ResourceNode.SectionDiffers"/> has a <c>resources</c> section that differs from the active one; a section takes effect
-    /// when it is identical on all members. Daemons that predate these two fields report false.
+    /// when it is identical on all members.
     /// </remarks>
     public async Task<ResourceTable> ListAsync(CancellationToken cancellationToken = default)
     {
@@ -202,8 +201,7 @@ public sealed class ResourceClient : IResourceClient
     /// <summary>Stops a running resource and those that run with it, and starts them again on the same node.</summary>
     /// <remarks>
     /// <see cref="WaitAsync"/> waits for the new start. Fails with <see cref="MembershipReason.NotPossibleNow"/> if the resource is
-    /// stopped, held or otherwise not running, and until every node supports protocol version 4. Fails with
-    /// <see cref="MembershipReason.Unsupported"/> if the connected daemon is too old.
+    /// stopped, held or otherwise not running.
     /// </remarks>
     public Task<ActOnResourceResponse> RestartAsync(string name, CancellationToken cancellationToken = default) =>
         ActAsync("Restarting", name, ResourceAction.Restart, 0, cancellationToken);

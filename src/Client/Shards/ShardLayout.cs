@@ -6,7 +6,7 @@ namespace Membership.Client;
 /// <remarks>
 /// Each instance holds a lock of its own, whose fencing token gives its age. Older instances get the remainder of an uneven division, so a
 /// join never enlarges another instance's share and a departure never reduces it. Only the shards' locks provide mutual exclusion within
-/// one count. An instance runs shards only if all older ones have its count, which keeps counts apart, also from the SDK of 0.2.0.
+/// one count. An instance runs shards only if all older ones have its count, which keeps counts apart.
 /// </remarks>
 internal sealed class ShardLayout(string name, int count)
 {

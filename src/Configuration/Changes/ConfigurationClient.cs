@@ -84,18 +84,11 @@ public class ConfigurationClient(MembershipClient daemon, TimeSpan timeout, Time
         }
     }
 
-    /// <summary>Returns the keys that the daemon uses, in the format of a key file. Null if it is too old to tell.</summary>
-    public async Task<byte[]?> FindKeysAsync(CancellationToken cancellationToken)
+    /// <summary>Returns the keys that the daemon uses, in the format of a key file.</summary>
+    public async Task<byte[]> ReadKeysAsync(CancellationToken cancellationToken)
     {
-        try
-        {
-            var keys = await CallAsync(daemon, "reading the keys", call => Service.GetClusterKeysAsync(new(), call), cancellationToken);
-            return keys.KeyFile.ToByteArray();
-        }
-        catch (MembershipException error) when (error.Reason == MembershipReason.Unsupported)
-        {
-            return null;
-        }
+        var keys = await CallAsync(daemon, "reading the keys", call => Service.GetClusterKeysAsync(new(), call), cancellationToken);
+        return keys.KeyFile.ToByteArray();
     }
 
     /// <summary>Returns the files of a stored version.</summary>

@@ -56,7 +56,7 @@ internal static class BridgeProcess
             if (tie is not null) loop.Supervise(tie.SendHeartbeatsAsync());
             var settings = await daemon.WaitForSettingsAsync(() => tie?.TryTie());
             if (tie is { IsTied: false })
-                BridgeLog.Write("the running membershipd is too old to stop with the bridge, so this node stays a member. Restart it.");
+                BridgeLog.Write("membershipd cannot be tied to the bridge, so it stays a member when the bridge stops. Restart it.");
             var gate = new ViewGate(tie is null ? null : new FirstQuorumWait(settings));
             var sbd = new SbdWait(SbdWait.ReadInstalledSettings, TimeProvider.System);
             var cluster = new ClusterMonitor(daemon, settings, gate, sbd, loop, TimeProvider.System);

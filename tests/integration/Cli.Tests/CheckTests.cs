@@ -372,7 +372,7 @@ public sealed class CheckTests : IDisposable
     private static DoctorFinding FindFinding(GetStatusResponse status, string check) =>
         ClusterFindings.FromStatus(status).Single(finding => finding.Check == check);
 
-    private static ProblemList NoProblems => ProblemList.FromStatus(new GetStatusResponse { NextFailure = "nothing" });
+    private static ProblemList NoProblems => ProblemList.FromStatus(new GetStatusResponse());
 
     [Fact]
     public void Quorum_check_warns_about_a_full_disk_unless_the_problem_is_hidden()
@@ -514,8 +514,6 @@ public sealed class CheckTests : IDisposable
     [Theory]
     [InlineData("ring.window", "to apply ring.window, restart membershipd on all nodes at the same time")]
     [InlineData("link_policy", "to apply link_policy, restart membershipd on all nodes at the same time")]
-    // An older daemon does not report which node must restart.
-    [InlineData("nodes.n4.links", "to apply nodes.n4.links, restart membershipd on all nodes at the same time")]
     [InlineData("api.socket", "to apply api.socket, restart membershipd on each node, one at a time")]
     public void Rolling_restart_is_advised_only_if_it_cannot_partition_the_cluster(string setting, string fix)
     {

@@ -120,13 +120,12 @@ public class ClusterConfigurationTests
     }
 
     [Fact]
-    public async Task Older_daemon_reloads_only_keys_and_roles_and_an_upgrade_is_advised()
+    public async Task Reload_fails_if_the_daemon_does_not_report_the_state_of_the_cluster()
     {
         var run = await Run(CreateDaemon(new ReloadResponse { Applied = true }), "config reload");
 
-        Assert.Equal(1, run.ExitCode);
-        Assert.StartsWith("MB1314 the daemon on n2 (version 0.1.0) reloaded only keys and roles\n", run.Error, StringComparison.Ordinal);
-        Assert.Contains("upgrade membershipd on n2", run.Error, StringComparison.Ordinal);
+        Assert.StartsWith("MB1307 ", run.Error, StringComparison.Ordinal);
+        Assert.Contains("a reload without the cluster's state", run.Error, StringComparison.Ordinal);
     }
 
     [Fact]

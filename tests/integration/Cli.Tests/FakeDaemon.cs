@@ -80,8 +80,8 @@ internal sealed class FakeDaemon
     /// <summary>Handles one group session request, given the client's name. Returns null to send no response.</summary>
     public Func<string, GroupRequest, GroupResponse?> OnGroupRequest { get; set; } = static (_, _) => null;
 
-    /// <summary>The current resource table, or null to simulate an older daemon without resource support.</summary>
-    public ResourceTable? Resources { get; set; }
+    /// <summary>The current resource table.</summary>
+    public ResourceTable Resources { get; set; } = new() { Quorate = true };
 
     /// <summary>The tables that WatchResources streams after <see cref="Resources"/>. The stream then stays open.</summary>
     public List<ResourceTable> ResourceUpdates { get; } = [];
@@ -92,13 +92,13 @@ internal sealed class FakeDaemon
     /// <summary>Returns the companions and earlier holds to report for a change, given the table after it.</summary>
     public Func<ResourceTable, ActOnResourceResponse> CreateChangeDetails { get; set; } = static _ => new();
 
-    /// <summary>The output of every resource. If null, the daemon is too old to have the details of a resource.</summary>
+    /// <summary>The output of every resource, or null if there is none.</summary>
     public RecentOutput? RecentOutput { get; set; }
 
     /// <summary>The response to ExplainResource, which explains the placement of a resource.</summary>
     public ExplainResourceResponse ExplainResourceResult { get; set; } = new();
 
-    /// <summary>The current power and fencing state of the nodes, or null to simulate an older daemon without fencing support.</summary>
+    /// <summary>The current power and fencing state of the nodes, or null if the daemon lacks that service.</summary>
     public MachineTable? Machines { get; set; }
 
     /// <summary>The tables that WatchMachines streams after <see cref="Machines"/>. The stream then stays open.</summary>
@@ -116,8 +116,8 @@ internal sealed class FakeDaemon
     /// <summary>Called when the daemon receives a request to leave the cluster.</summary>
     public Action OnLeave { get; set; } = static () => { };
 
-    /// <summary>The response to PreviewLeave. If null, the daemon is too old for that call.</summary>
-    public PreviewLeaveResponse? LeavePreview { get; set; }
+    /// <summary>The response to PreviewLeave.</summary>
+    public PreviewLeaveResponse LeavePreview { get; set; } = new();
 
     public StopClusterResponse ClusterStopResult { get; set; } = new() { Members = { "n1", "n2" }, Absent = { "n3" } };
 
@@ -150,7 +150,7 @@ internal sealed class FakeDaemon
         GroupService.BindService(binder, new FakeGroupService(this));
         AdminService.BindService(binder, new FakeAdminService(this));
         ProblemService.BindService(binder, new FakeProblemService(this));
-        if (Resources is not null) ResourceService.BindService(binder, new FakeResourceService(this));
+        ResourceService.BindService(binder, new FakeResourceService(this));
         if (Machines is not null) FencingService.BindService(binder, new FakeFencingService(this));
         if (OnGetHistory is not null) HistoryService.BindService(binder, new FakeHistoryService(this));
         if (ManagedConfiguration is not null) ConfigurationService.BindService(binder, ManagedConfiguration);
@@ -159,12 +159,13 @@ internal sealed class FakeDaemon
         if (OnSimulate is not null) WhatIfService.BindService(binder, new FakeWhatIfService(this));
     });
 
-    /// <summary>Starts a real gRPC server for the ring, quorum and group services of this fake.</summary>
+    /// <summary>Starts a real gRPC server for the ring, quorum, group and resource services of this fake.</summary>
     public Task<GrpcServer> ServeAsync(GrpcServerSettings settings) => GrpcServer.StartAsync(settings, endpoints =>
     {
         endpoints.MapGrpcService(new FakeMembershipService(this));
         endpoints.MapGrpcService(new FakeQuorumService(this));
         endpoints.MapGrpcService(new FakeGroupService(this));
+        endpoints.MapGrpcService(new FakeResourceService(this));
     }, CancellationToken.None);
 
     private async Task WriteItemsAsync<T>(IEnumerable<T> items, IServerStreamWriter<T> stream, ServerCallContext context)
@@ -275,7 +276,7 @@ internal sealed class FakeDaemon
             }, context);
 
         public override Task<PreviewLeaveResponse> PreviewLeave(PreviewLeaveRequest request, ServerCallContext context) =>
-            daemon.LeavePreview is { } preview ? Task.FromResult(preview) : base.PreviewLeave(request, context);
+            Task.FromResult(daemon.LeavePreview);
 
         public override Task<StopClusterResponse> StopCluster(StopClusterRequest request, ServerCallContext context) =>
             daemon.RecordAndRespondAsync(request, () =>
@@ -319,15 +320,13 @@ internal sealed class FakeDaemon
             daemon.RespondAsync(() => new GetResourcesResponse { Table = daemon.Resources }, context);
 
         public override Task<GetResourceDetailsResponse> GetResourceDetails(GetResourceDetailsRequest request, ServerCallContext context) =>
-            daemon.RecentOutput is { } output && request.WithOutput
-                ? Task.FromResult(new GetResourceDetailsResponse { RecentOutput = output })
-                : base.GetResourceDetails(request, context);
+            Task.FromResult(new GetResourceDetailsResponse { RecentOutput = request.WithOutput ? daemon.RecentOutput : null });
 
         public override async Task WatchResources(
             WatchResourcesRequest request, IServerStreamWriter<WatchResourcesResponse> responseStream, ServerCallContext context)
         {
             await daemon.WriteItemsAsync(
-                daemon.ResourceUpdates.Prepend(daemon.Resources!).Select(static table => new WatchResourcesResponse { Table = table }),
+                daemon.ResourceUpdates.Prepend(daemon.Resources).Select(static table => new WatchResourcesResponse { Table = table }),
                 responseStream, context);
             await daemon.KeepOpenAsync(context);
         }
@@ -367,7 +366,7 @@ internal sealed class FakeDaemon
 
         private ResourceTable ApplyChange(object request)
         {
-            var table = daemon.Resources!.Clone();
+            var table = daemon.Resources.Clone();
             table.Place++;
             daemon.OnResourceChange(request, table);
             return daemon.Resources = table;

@@ -312,15 +312,6 @@ public sealed class FenceTests
     }
 
     [Fact]
-    public async Task Daemon_without_fencing_support_fails_with_MB1323()
-    {
-        var run = await Run(new FakeDaemon { Status = SampleClusterStatuses.Healthy() }, "fence", "list");
-
-        Assert.Equal(1, run.ExitCode);
-        Assert.StartsWith("MB1323 the daemon on n", run.Error, StringComparison.Ordinal);
-    }
-
-    [Fact]
     public async Task Rejected_power_request_prints_the_daemons_reason()
     {
         var daemon = CreateDaemon();

@@ -217,18 +217,6 @@ public sealed class GroupTests
         Assert.Contains("MB1505", run.Error, StringComparison.Ordinal);
     }
 
-    [Fact]
-    public async Task Resuming_a_watch_fails_with_MB1303_against_an_older_daemon()
-    {
-        var daemon = CreateDaemon();
-        daemon.GroupEvents.Add(new WatchGroupResponse { Events = { CreateMessageEvent(7, Member(2, 11), "hello") } });
-
-        var run = await Run(daemon, "group", "watch", "chat", "--json", "--after", "12");
-
-        Assert.Equal(("", 1), (run.Output, run.ExitCode));
-        Assert.Contains("MB1303", run.Error, StringComparison.Ordinal);
-    }
-
     /// <summary>Creates a daemon that accepts a group session and returns a receipt for each message.</summary>
     private static FakeDaemon CreateOrderingDaemon(Func<ulong, Receipt>? receipt = null)
     {

@@ -135,7 +135,7 @@ public sealed class HeartbeatCommandTests
     public async Task Hb_standby_reports_each_group_that_cannot_move_with_the_reason()
     {
         var daemon = CreateDaemon(owner: 1);
-        daemon.Resources!.Resources[2].Held = true;
+        daemon.Resources.Resources[2].Held = true;
         (daemon.ExplainResourceResult.Nodes[1].Possible, daemon.ExplainResourceResult.Nodes[1].Reason) = (false, "n2 is in standby");
 
         var run = await Run(daemon, "hb_standby");
@@ -163,7 +163,7 @@ public sealed class HeartbeatCommandTests
     public async Task Hb_standby_and_hb_takeover_fail_without_quorum_or_a_daemon()
     {
         var daemon = CreateDaemon(owner: 1);
-        daemon.Resources!.Quorate = false;
+        daemon.Resources.Quorate = false;
 
         var minority = await Run(daemon, "hb_standby");
         var none = await Run(new FakeConnector(), "hb_takeover");
@@ -205,10 +205,10 @@ public sealed class HeartbeatCommandTests
     [InlineData("rscstatus", 0, "all\n")]
     [InlineData("rscstatus -m", 0, "This node is holding all resources.\n")]
     [InlineData("hbparameter -p cluster", 0, "web\n")]
-    [InlineData("hbparameter -mphbversion", 0, "Heartbeat parameter hbversion's value: 0.1.0\n")]
+    [InlineData("hbparameter -mphbversion", 0, "Heartbeat parameter hbversion's value: 0.3.0\n")]
     [InlineData(
         "hbstatus -v", 0,
-        "version:\t0.1.0\nmanaged by:\tmembership\n\nn1\tactive\t(nodetype: normal)\n\tA\tdead\n\tB\tup\n\nn2\tactive\t(nodetype: normal)\n"
+        "version:\t0.3.0\nmanaged by:\tmembership\n\nn1\tactive\t(nodetype: normal)\n\tA\tdead\n\tB\tup\n\nn2\tactive\t(nodetype: normal)\n"
         + "\tA\tdead\n\tB\tup\n")]
     public async Task Cl_status_output_matches_heartbeat(string subcommand, int exitCode, string expectedOutput) =>
         Assert.Equal(new MbrRun(exitCode, expectedOutput, ""), await Run(CreateDaemon(owner: 1), $"cl_status {subcommand}"));
@@ -255,7 +255,7 @@ public sealed class HeartbeatCommandTests
         {
             var daemon = CreateDaemon(owner: 1);
             uint[] owners = [web, web, mail, batch];
-            foreach (var (resource, owner) in daemon.Resources!.Resources.Zip(owners))
+            foreach (var (resource, owner) in daemon.Resources.Resources.Zip(owners))
                 (resource.Owner, resource.Wanted, resource.State) =
                     (owner, owner, owner == 0 ? ResourceState.Stopped : ResourceState.Running);
             if (wanted != 1) daemon.Resources.Resources[1].Wanted = wanted;
@@ -264,14 +264,14 @@ public sealed class HeartbeatCommandTests
     }
 
     [Fact]
-    public async Task Rscstatus_reports_transition_without_quorum_and_none_without_resource_support()
+    public async Task Rscstatus_reports_transition_without_quorum_and_none_without_resources()
     {
         var minority = CreateDaemon(owner: 1);
-        minority.Resources!.Quorate = false;
-        var older = new FakeDaemon { Status = SampleClusterStatuses.Healthy() };
+        minority.Resources.Quorate = false;
+        var empty = new FakeDaemon { Status = SampleClusterStatuses.Healthy() };
 
         Assert.Equal("transition\n", (await Run(minority, "cl_status rscstatus")).Output);
-        Assert.Equal("none\n", (await Run(older, "cl_status rscstatus")).Output);
+        Assert.Equal("none\n", (await Run(empty, "cl_status rscstatus")).Output);
     }
 
     [Fact]

@@ -53,6 +53,10 @@ public sealed partial class HelpTests : IDisposable
             sources.Values.SelectMany(static text => ErrorCodeRegex().Matches(text)).Select(static match => match.Value).ToHashSet());
     }
 
+    [Fact]
+    public void Retired_error_codes_are_not_reused() =>
+        Assert.DoesNotContain(ErrorCatalogue.All, static entry => entry.Code is "MB1311" or "MB1314" or "MB1323");
+
     [Theory]
     [InlineData("MB1203")]
     [InlineData("mb1203")]

@@ -57,7 +57,7 @@ public sealed class JsonTests
         Assert.All(nodes, static node =>
         {
             Assert.Equal(1, node.GetProperty("votes").GetInt64());
-            Assert.Equal("0.1.0", node.GetProperty("version").GetString());
+            Assert.Equal("0.3.0", node.GetProperty("version").GetString());
         });
         var link = nodes[3].GetProperty("links")[1];
         Assert.Equal("B", link.GetProperty("name").GetString());

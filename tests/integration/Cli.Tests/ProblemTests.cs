@@ -194,26 +194,22 @@ public sealed class ProblemTests
         Assert.DoesNotContain('\e', missing.Error);
     }
 
-    [Fact]
-    public async Task Problems_are_derived_from_the_status_of_an_older_daemon_without_a_problem_list()
+    [Theory]
+    [InlineData("status", "MB1303")]
+    [InlineData("status --json", "MB1303")]
+    [InlineData("problem list", "MB1303")]
+    [InlineData("check problems", "PROBLEMS UNKNOWN")]
+    public async Task Unsupported_daemon_is_refused_instead_of_being_shown_as_healthy(string line, string expected)
     {
-        var status = SampleClusterStatuses.Degraded();
-        status.Problems.Clear();
-        status.NextFailure = "";
-        status.WitnessTrouble = "the witness w:5403 does not answer this node";
-        status.Nodes[2].Absence = "left";
+        var status = SampleClusterStatuses.Healthy();
+        status.Version = "0.2.0";
 
-        var run = await Run(status, "status");
-        var json = await Run(status, "status", "--json");
+        var run = await Run(status, line.Split(' '));
 
-        Assert.Contains(
-            " ▲ The witness w:5403 does not answer this node.\n".Replace("The", "the", StringComparison.Ordinal), run.Output,
-            StringComparison.Ordinal);
-        Assert.Contains(" ▲ n3 is unreachable (left). (for 14s)\n", run.Output, StringComparison.Ordinal);
-        Assert.Contains(" ▲ Link B between n2 and n4 is down.\n", run.Output, StringComparison.Ordinal);
-        Assert.Equal(
-            ["witness:n2", "node-lost:n3", "link-down:B:n2-n4"],
-            json.Json.GetProperty("problems").EnumerateArray().Select(static problem => problem.GetProperty("id").GetString()));
+        Assert.NotEqual(0, run.ExitCode);
+        Assert.Contains(expected, run.Output + run.Error, StringComparison.Ordinal);
+        Assert.Contains("n2 runs membershipd 0.2.0, and this mbr needs 0.3.0 or later", run.Output + run.Error, StringComparison.Ordinal);
+        Assert.DoesNotContain("healthy", run.Output, StringComparison.OrdinalIgnoreCase);
     }
 
     [Theory]

@@ -1,5 +1,3 @@
-using Grpc.Core;
-using Membership.Grpc.Errors;
 using Membership.V1;
 
 namespace Membership.Cli.Tests;
@@ -70,7 +68,7 @@ public sealed class ResourceGroupCommandTests
     {
         _daemon.ExplainResourceResult = new ExplainResourceResponse
         {
-            Resource = new ResourceStatus(_daemon.Resources!.Resources[Address]) { MovedTo = 3 },
+            Resource = new ResourceStatus(_daemon.Resources.Resources[Address]) { MovedTo = 3 },
             Nodes = { new NodeChoice { Node = 3, Name = "n3", Reason = "web is not ready on n3: its systemd unit is not installed" } },
         };
 
@@ -86,7 +84,7 @@ public sealed class ResourceGroupCommandTests
     [Fact]
     public async Task Refused_move_of_a_follower_names_a_head_that_is_on_hold()
     {
-        (_daemon.Resources!.Resources[Address].Held, _daemon.Resources.Resources[Address].Reason) = (true, "it is on hold");
+        (_daemon.Resources.Resources[Address].Held, _daemon.Resources.Resources[Address].Reason) = (true, "it is on hold");
         _daemon.ExplainResourceResult = new ExplainResourceResponse { Nodes = { new NodeChoice { Node = 3, Possible = true } } };
 
         var run = await Run("resource move web n3");
@@ -127,17 +125,5 @@ public sealed class ResourceGroupCommandTests
         var run = await Run("resource restart web");
 
         Assert.StartsWith("MB1310 web did not reach its target state: web is running on n1 (held)", run.Error, StringComparison.Ordinal);
-    }
-
-    [Fact]
-    public async Task Restart_through_an_older_daemon_suggests_stop_and_start()
-    {
-        _daemon.OnResourceChange =
-            static (_, _) => throw RichError.Of(StatusCode.InvalidArgument, "RESOURCE_ACTION", "no action").ToException();
-
-        var run = await Run("resource restart web");
-
-        Assert.StartsWith("MB1303 ", run.Error, StringComparison.Ordinal);
-        Assert.Contains("run mbr resource stop web and mbr resource start web", run.Error, StringComparison.Ordinal);
     }
 }

@@ -102,7 +102,7 @@ public sealed class ResourceTests
     public async Task List_without_quorum_warns_that_it_shows_the_last_known_state()
     {
         var daemon = CreateDaemon();
-        daemon.Resources!.Quorate = false;
+        daemon.Resources.Quorate = false;
 
         Assert.Contains(
             "\n │ this partition has no quorum; showing the last known state.\n", (await Run(daemon, "resource", "list")).Output,
@@ -169,9 +169,8 @@ public sealed class ResourceTests
     {
         var withResources = await Run(CreateDaemon(), "status");
         var withoutResources = CreateDaemon();
-        withoutResources.Resources!.Resources.Clear();
-        var older = new FakeDaemon { Status = SampleClusterStatuses.Healthy() };
-        var before = (await Run(older, "status")).Output;
+        withoutResources.Resources.Resources.Clear();
+        var before = (await Run(withoutResources, "status")).Output;
 
         Assert.Equal(before +
             """
@@ -181,7 +180,7 @@ public sealed class ResourceTests
              db        process  blocked  -
 
             """, withResources.Output);
-        Assert.Equal((before, 0), ((await Run(withoutResources, "status")).Output, withResources.ExitCode));
+        Assert.Equal(0, withResources.ExitCode);
         Assert.DoesNotContain("RESOURCE", before, StringComparison.Ordinal);
     }
 
@@ -189,19 +188,17 @@ public sealed class ResourceTests
     public async Task Nodes_that_cannot_take_over_resources_are_reported_with_the_fix()
     {
         var daemon = CreateDaemon();
-        daemon.Resources!.Resources.RemoveAt(1);
+        daemon.Resources.Resources.RemoveAt(1);
         foreach (var node in daemon.Resources.Nodes) (node.Standby, node.KeeperMissing) = (false, true);
         daemon.Resources.Nodes[0].SectionDiffers = true;
-        daemon.Status!.NextFailure = "";   // Simulates an older daemon that has no problem list.
         var withoutResources = daemon.Resources.Clone();
         withoutResources.Resources.Clear();
 
         var list = await Run(daemon, "resource", "list");
-        var status = await Run(daemon, "status");
         var json = await Run(daemon, "status", "--json");
         foreach (var node in withoutResources.Nodes) node.SectionDiffers = true;
         // The cluster's first resources section is being rolled out.
-        var first = await Run(new FakeDaemon { Status = daemon.Status, Resources = withoutResources }, "status");
+        var first = await Run(new FakeDaemon { Status = daemon.Status, Resources = withoutResources }, "resource", "list");
 
         const string SectionWarning = " │ n1 has a `resources:` section that differs from the active one. "
             + "A section takes effect when all members have it. Run mbr config apply on the node with the correct file. "
@@ -209,10 +206,8 @@ public sealed class ResourceTests
         const string KeeperWarning =
             " │ n2 n3 have no responding keeper and cannot start resources. On those nodes: systemctl start membership-keeper\n";
         Assert.EndsWith(SectionWarning + KeeperWarning, list.Output, StringComparison.Ordinal);
-        Assert.EndsWith(SectionWarning + KeeperWarning, status.Output, StringComparison.Ordinal);
         Assert.EndsWith(
-            "\n\n"
-            + SectionWarning.Replace(
+            SectionWarning.Replace(
                 "n1 has a `resources:` section that differs from the active one", "n1 n2 n3 have different `resources:` sections",
                 StringComparison.Ordinal),
             first.Output, StringComparison.Ordinal);
@@ -221,15 +216,15 @@ public sealed class ResourceTests
     }
 
     [Fact]
-    public async Task Status_JSON_has_a_summary_of_each_resource_and_no_resources_for_an_older_daemon()
+    public async Task Status_JSON_has_a_summary_of_each_resource()
     {
         var run = await Run(CreateDaemon(), "status", "--json");
-        var older = await Run(new FakeDaemon { Status = SampleClusterStatuses.Healthy() }, "status", "--json");
+        var empty = await Run(new FakeDaemon { Status = SampleClusterStatuses.Healthy() }, "status", "--json");
 
         Assert.Equal(
             """[{"name":"web-ip","type":"ip","state":"running","owner":"n1","reason":"n1 is the first node it prefers","code":"unspecified","stopped":false,"held":false},{"name":"db","type":"process","state":"blocked","owner":null,"reason":"n3 is lost and may still run it","code":"unspecified","stopped":false,"held":false}]""",
             run.Json.GetProperty("resources").GetRawText());
-        Assert.Equal("[]", older.Json.GetProperty("resources").GetRawText());
+        Assert.Equal("[]", empty.Json.GetProperty("resources").GetRawText());
     }
 
     [Theory]
@@ -241,7 +236,7 @@ public sealed class ResourceTests
     public async Task Status_and_show_print_the_operator_intent_beside_the_state(ResourceState state, bool stopped, bool held, string text)
     {
         var daemon = CreateDaemon();
-        var resource = daemon.Resources!.Resources[0];
+        var resource = daemon.Resources.Resources[0];
         (resource.State, resource.Owner, resource.Stopped, resource.Held) = (state, 0, stopped, held);
 
         Assert.Contains($" {text}  ", (await Run(daemon, "status")).Output, StringComparison.Ordinal);
@@ -252,7 +247,7 @@ public sealed class ResourceTests
     public async Task Show_names_unmanaged_copies_and_awaited_probes_and_its_JSON_has_the_code()
     {
         var daemon = CreateDaemon();
-        var db = daemon.Resources!.Resources[1];
+        var db = daemon.Resources.Resources[1];
         db.Code = "not-probed";
         db.UnmanagedOn.Add(2);
         db.AwaitedProbes.Add(3);
@@ -271,7 +266,7 @@ public sealed class ResourceTests
     public async Task List_names_every_node_with_an_unmanaged_copy()
     {
         var daemon = CreateDaemon();
-        daemon.Resources!.Resources[0].UnmanagedOn.Add([2, 3]);
+        daemon.Resources.Resources[0].UnmanagedOn.Add([2, 3]);
 
         var run = await Run(daemon, "resource", "list");
 
@@ -283,7 +278,7 @@ public sealed class ResourceTests
     {
         const string Reason = "its interface is missing";
         var daemon = CreateDaemon();
-        var address = daemon.Resources!.Resources[0];
+        var address = daemon.Resources.Resources[0];
         address.NotReady.Add(new NotReadyNode { Node = 2, Code = "interface-missing", Reason = Reason });
         address.NotReady.Add(new NotReadyNode { Node = 3, Code = "interface-missing", Reason = Reason });
         daemon.ExplainResourceResult = new ExplainResourceResponse
@@ -362,26 +357,12 @@ public sealed class ResourceTests
     public async Task Status_watch_prints_resource_state_changes()
     {
         var daemon = CreateDaemon();
-        daemon.ResourceUpdates.Add(NextTable(daemon.Resources!, ResourceState.Running, 2));
+        daemon.ResourceUpdates.Add(NextTable(daemon.Resources, ResourceState.Running, 2));
 
         var run = await MbrRun.RunWithSetupAsync(
             new MbrSetup(FakeConnector.ForDaemon(daemon)) { InterruptAfterLines = 1 }, "status", "--watch");
 
         Assert.EndsWith("\n 12:03:07  web-ip is running on n2: an operator moved it here\n", run.Output, StringComparison.Ordinal);
-    }
-
-    [Theory]
-    [InlineData("resource list")]
-    [InlineData("resource move web-ip n2")]
-    [InlineData("node standby n1")]
-    [InlineData("why web-ip")]
-    public async Task Daemon_without_resource_support_is_reported_with_an_upgrade_hint(string line)
-    {
-        var run = await Run(new FakeDaemon { Status = SampleClusterStatuses.Healthy() }, line.Split(' '));
-
-        Assert.Equal(1, run.ExitCode);
-        Assert.StartsWith("MB1311 the daemon on n2 (version 0.1.0) is too old to support resources\n", run.Error, StringComparison.Ordinal);
-        Assert.Contains("fix: upgrade membershipd on n2", run.Error, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -475,7 +456,7 @@ public sealed class ResourceTests
     public async Task Stop_fails_for_a_silent_keeper_only_if_it_stays_silent(string code, bool doesAnswer, int exitCode)
     {
         var daemon = CreateDaemon();
-        daemon.Resources!.Nodes[0].KeeperMissing = code == "lost-grant";
+        daemon.Resources.Nodes[0].KeeperMissing = code == "lost-grant";
         daemon.OnResourceChange = (_, table) =>
         {
             var resource = table.Resources[0];
@@ -593,7 +574,7 @@ public sealed class ResourceTests
         var daemon = CreateDaemon();
         daemon.ExplainResourceResult = new ExplainResourceResponse
         {
-            Resource = daemon.Resources!.Resources[0],
+            Resource = daemon.Resources.Resources[0],
             Decision = "it runs on n1, the first node it prefers",
             Nodes =
             {
@@ -667,7 +648,7 @@ public sealed class ResourceTests
     public async Task Control_characters_in_names_and_reasons_are_escaped()
     {
         var daemon = CreateDaemon();
-        var db = daemon.Resources!.Resources[1];
+        var db = daemon.Resources.Resources[1];
         db.Reason = db.Type = db.Failures[0].Reason = daemon.Resources.Nodes[1].Name = "a\e[2J\u202eb\n";
         daemon.ExplainResourceResult = new ExplainResourceResponse
         {

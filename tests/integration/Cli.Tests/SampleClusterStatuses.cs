@@ -141,7 +141,7 @@ internal static class SampleClusterStatuses
             State = state,
             Node = self,
             NodeName = $"n{self}",
-            Version = "0.1.0",
+            Version = "0.3.0",
             View = CreateView(1, members),
             ViewSinceMs = age,
             Quorate = quorate,
@@ -158,7 +158,7 @@ internal static class SampleClusterStatuses
         status.Counters.Add("tokens_received", 12345);
         status.Dropped.Add("bad_tag", 1);
         for (uint node = 1; node <= nodes; node++)
-            status.Nodes.Add(new NodeStatus { Node = node, Name = $"n{node}", Votes = 1, Version = "0.1.0" });
+            status.Nodes.Add(new NodeStatus { Node = node, Name = $"n{node}", Votes = 1, Version = "0.3.0" });
         return status;
     }
 

@@ -25,11 +25,11 @@ public sealed class StatusScreenTests
                Any two nodes can fail, and everything goes on.
 
              NODE  STATE   SINCE  VOTES  VERSION  LINK A    LINK B    RING us  GROUPS  NOTE
-             n1    member  3h12m  1      0.1.0    up 0.2ms  up 0.3ms  -        11
-             n2 *  member  3h12m  1      0.1.0    -         -         175      12      this node
-             n3    member  3h12m  1      0.1.0    up 0.2ms  up 0.3ms  -        13
-             n4    member  3h12m  1      0.1.0    up 0.2ms  up 0.3ms  -        14
-             n5    member  3h12m  1      0.1.0    up 0.2ms  up 0.3ms  -        15
+             n1    member  3h12m  1      0.3.0    up 0.2ms  up 0.3ms  -        11
+             n2 *  member  3h12m  1      0.3.0    -         -         175      12      this node
+             n3    member  3h12m  1      0.3.0    up 0.2ms  up 0.3ms  -        13
+             n4    member  3h12m  1      0.3.0    up 0.2ms  up 0.3ms  -        14
+             n5    member  3h12m  1      0.3.0    up 0.2ms  up 0.3ms  -        15
 
             """, run.Output);
     }
@@ -49,11 +49,11 @@ public sealed class StatusScreenTests
                └ next: Look at the cable, the switch and the interface
 
              NODE  STATE        SINCE  VOTES  VERSION  LINK A    LINK B     RING us  GROUPS  NOTE
-             n1    member       14s    1      0.1.0    up 0.2ms  up 0.3ms   -        0
-             n2 *  member       14s    1      0.1.0    -         -          -        0       this node
-             n3    unreachable  14s    1      0.1.0    down 14s  down 14s   -        -
-             n4    member       14s    1      0.1.0    up 0.2ms  down 5.0s  -        0
-             n5    member       14s    1      0.1.0    up 0.2ms  up 0.3ms   -        0
+             n1    member       14s    1      0.3.0    up 0.2ms  up 0.3ms   -        0
+             n2 *  member       14s    1      0.3.0    -         -          -        0       this node
+             n3    unreachable  14s    1      0.3.0    down 14s  down 14s   -        -
+             n4    member       14s    1      0.3.0    up 0.2ms  down 5.0s  -        0
+             n5    member       14s    1      0.3.0    up 0.2ms  up 0.3ms   -        0
 
             """, run.Output);
     }
@@ -73,11 +73,11 @@ public sealed class StatusScreenTests
                └ next: mbr link matrix
 
              NODE  STATE        SINCE  VOTES  VERSION  LINK A    LINK B    RING us  GROUPS  NOTE
-             n1    unreachable  14s    1      0.1.0    down 14s  down 14s  -        -
-             n2    unreachable  14s    1      0.1.0    down 14s  down 14s  -        -
-             n3    unreachable  14s    1      0.1.0    down 14s  down 14s  -        -
-             n4 *  member       14s    1      0.1.0    -         -         -        0       this node
-             n5    member       14s    1      0.1.0    up 0.2ms  up 0.2ms  -        0
+             n1    unreachable  14s    1      0.3.0    down 14s  down 14s  -        -
+             n2    unreachable  14s    1      0.3.0    down 14s  down 14s  -        -
+             n3    unreachable  14s    1      0.3.0    down 14s  down 14s  -        -
+             n4 *  member       14s    1      0.3.0    -         -         -        0       this node
+             n5    member       14s    1      0.3.0    up 0.2ms  up 0.2ms  -        0
 
             """, run.Output);
     }
@@ -260,12 +260,6 @@ public sealed class StatusScreenTests
     {
         var status = SampleClusterStatuses.Healthy();
         status.FaultInjection = true;
-
-        var run = await Run(status, Terminal.Plain, "status");
-
-        Assert.Contains("--allow-fault-injection", run.Output, StringComparison.Ordinal);
-        Assert.DoesNotContain("next:", run.Output, StringComparison.Ordinal);
-
         status.Problems.Add(new Problem
         {
             Id = "fault-injection:n1",
@@ -273,6 +267,7 @@ public sealed class StatusScreenTests
             About = "n1",
             Text = "started with --allow-fault-injection",
         });
+
         Assert.Equal(2, (await Run(status, Terminal.Plain, "status")).Output.Split("--allow-fault-injection").Length);
     }
 

@@ -21,9 +21,6 @@ internal sealed partial class FakeGroupService
     /// <summary>If true, a resumed watch repeats an event that the client has already received.</summary>
     public bool SendsDuplicates { get; set; }
 
-    /// <summary>If true, the service acts like an older daemon that cannot resume watches.</summary>
-    public bool IsOldVersion { get; set; }
-
     public List<WatchGroupRequest> WatchRequests { get; } = [];
 
     public void Deliver(string text)
@@ -58,12 +55,12 @@ internal sealed partial class FakeGroupService
             WatchRequests.Add(request);
             endCount = _endCount;
         }
-        bool resumes = request.AfterPosition > 0 && !IsOldVersion;
+        bool resumes = request.AfterPosition > 0;
         if (resumes && request.Boot.Length > 0 && request.Boot != incarnationId) throw CreatePositionGoneError(0);
         if (resumes && request.AfterPosition < LastOverwrittenPosition) throw CreatePositionGoneError(LastOverwrittenPosition);
         int next = resumes ? (int)(request.AfterPosition + 1 - FirstPosition) : _events.Count;
         if (SendsDuplicates && next > 0) next--;
-        var first = new WatchGroupResponse { Boot = IsOldVersion ? "" : incarnationId };
+        var first = new WatchGroupResponse { Boot = incarnationId };
         if (!resumes)
             first.Events.Add(new GroupEvent
             {

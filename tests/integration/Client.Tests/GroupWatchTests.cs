@@ -111,23 +111,6 @@ public sealed class GroupWatchTests
     }
 
     [Fact]
-    public async Task Daemon_too_old_to_resume_ends_the_watch_instead_of_silently_skipping_events()
-    {
-        await using var daemon = await FakeDaemon.StartAsync();
-        daemon.Groups.IsOldVersion = true;
-        await using var client = daemon.CreateClient();
-        await using var watch = client.WatchGroupAsync("g").GetAsyncEnumerator();
-        await NextAsync(watch);
-
-        var next = watch.MoveNextAsync().AsTask();
-        await daemon.DropConnectionsAsync();
-        var disconnect = await Assert.ThrowsAsync<SubscriptionCutException>(() => next.WaitAsync(TestTimeout));
-
-        Assert.Equal((0UL, 1UL), (disconnect.ResumePosition, disconnect.LastPosition));
-        Assert.Contains("too old", disconnect.Message, StringComparison.Ordinal);
-    }
-
-    [Fact]
     public async Task HeadersOnly_watch_returns_size_and_hash_instead_of_the_payload()
     {
         await using var daemon = await FakeDaemon.StartAsync();

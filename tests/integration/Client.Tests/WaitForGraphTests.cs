@@ -52,14 +52,14 @@ public sealed class WaitForGraphTests
     }
 
     [Theory]
-    [InlineData("mailer", "is not waiting for any lock of this client")]
-    [InlineData("another election", "The clients wait for each other (deadlock)")]
-    public void Client_uses_its_own_list_of_elections_when_the_daemon_reports_none(string election, string expected)
+    [InlineData(true, "is not waiting for any lock of this client")]
+    [InlineData(false, "The clients wait for each other (deadlock)")]
+    public void Wait_in_an_election_is_not_explained_as_a_deadlock(bool isElection, string expected)
     {
         var all = new ListLocksResponse { Quorate = true, Locks = { Lock("mailer", holder: 1, 2), Lock("order", holder: 2, 1) } };
+        all.Locks[0].Waiting[0].Election = isElection;
 
-        Assert.Contains(
-            expected, WaitForGraph.ExplainUnavailableLock("order", all, all.Locks[0].Holders[0], [election]), StringComparison.Ordinal);
+        Assert.Contains(expected, WaitForGraph.ExplainUnavailableLock("order", all, all.Locks[0].Holders[0], []), StringComparison.Ordinal);
     }
 
     private static LockStatus Lock(string name, uint holder, params uint[] waiting) =>

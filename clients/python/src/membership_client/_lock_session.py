@@ -242,8 +242,6 @@ class LockSession:
         self._is_connecting = False
         if self.failure:
             return opened.session
-        if self._hello.lease_ms and not opened.chosen_leases:
-            self._warn_of_lack("the daemon is an older release")
         self._current = call
         if self._name:
             self._rely_on_chosen_lease()

@@ -36,7 +36,7 @@ internal static class BackupCommand
             var manifest = new BackupManifest(
                 BackupManifest.CurrentFormat, VersionCommand.CurrentVersion, configuration.ClusterName, host.Time.GetUtcNow(),
                 state.Managed, Private: !File.Exists(state.File) || !File.GetUnixFileMode(state.File).HasFlag(UnixFileMode.OtherRead));
-            var keys = await client.ReadKeysAsync(configuration.KeyFile, cancellationToken);
+            var keys = await client.ReadKeysAsync(cancellationToken);
             BackupArchive.Write(file, new ClusterBackup(manifest, files, keys, checkpoints));
             context.WriteResult(
                 () => new WrittenBackupJson(file, manifest.Cluster, files.Secrets.Keys.Order(StringComparer.Ordinal), checkpoints.Length),

@@ -4,7 +4,7 @@ using System.Text.Json.Serialization.Metadata;
 namespace Membership.Cli.Backup;
 
 /// <summary>The first file of a backup.</summary>
-/// <param name="Format">Rises when an older release could no longer restore the archive correctly.</param>
+/// <param name="Format">Increases when a reader of the previous format could no longer restore the archive correctly.</param>
 /// <param name="Release">The version of the mbr that wrote the archive.</param>
 /// <param name="Managed">Whether the restored nodes are managed.</param>
 /// <param name="Private">Whether other users must not read the configuration, which may contain passwords.</param>

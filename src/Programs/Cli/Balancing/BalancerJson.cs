@@ -22,7 +22,7 @@ internal sealed record BalancerJson(
             resource.Name, resource.State.ToString().ToLowerInvariant(), Director: names.GetNodeName(resource.Owner), balancer.Address,
             balancer.Ports, balancer.Protocol, balancer.Method, balancer.Scheduler, balancer.PersistenceMs,
             balancer.Servers.Select(server => BalancerServerJson.From(balancer, server)), balancer.PortRanges,
-                Math.Max(1, balancer.MinServers));
+                balancer.MinServers);
     }
 }
 

@@ -46,7 +46,7 @@ internal static class ConfigReloadCommand
             if (response.Cluster is { } cluster)
                 response.Cluster = await WaitUntilSettledAsync(context, daemon, cluster, deadline.Token, cancellationToken);
             PrintResult(context, response, await FindPendingRestartsAsync(context, daemon, response, cancellationToken));
-            await ThrowUnlessCommittedAsync(context, daemon, response, limit, cancellationToken);
+            ThrowUnlessCommitted(response, context.Socket, limit);
             return ExitCode.Ok;
         });
     }
@@ -124,8 +124,7 @@ internal static class ConfigReloadCommand
                 return screen;
             });
 
-    private static async Task ThrowUnlessCommittedAsync(
-        CommandContext context, MembershipClient daemon, ReloadResponse response, TimeSpan limit, CancellationToken cancellationToken)
+    private static void ThrowUnlessCommitted(ReloadResponse response, string socket, TimeSpan limit)
     {
         if (response.Mistakes is [{ Kind: MistakeKind.PendingEdit }, ..])
             throw new CliException(ErrorCatalogue.ReloadOfPendingEdit, ("remedy", ApplyAdvice.ForOwnFile(response)));
@@ -136,10 +135,7 @@ internal static class ConfigReloadCommand
         if (!response.Applied)
             throw new CliException(ErrorCatalogue.ReloadRefused);
         if (response.Cluster is null)
-        {
-            var status = await context.ReadStatusAsync(daemon, cancellationToken);
-            throw new CliException(ErrorCatalogue.DaemonReloadsKeysOnly, ("node", status.NodeName), ("version", status.Version));
-        }
+            throw new CliException(ErrorCatalogue.InvalidResponse, ("socket", socket), ("detail", "a reload without the cluster's state"));
         if (!response.Cluster.Settled)
             throw new CliException(
                 ErrorCatalogue.ReloadTimedOut, ("limit", DurationAndSizeText.FormatDuration(limit)),

@@ -14,9 +14,5 @@ internal sealed class ManagedConfigurationClient(CommandContext context, Members
     public static async Task<ManagedConfigurationClient> ConnectAsync(CommandContext context, CancellationToken cancellationToken) =>
         new(context, await context.ConnectAsync(cancellationToken));
 
-    /// <summary>Returns the keys in use, in the format of a key file. Those of release 0.1.0 are in that file.</summary>
-    public async Task<byte[]> ReadKeysAsync(string keyFile, CancellationToken cancellationToken) =>
-        await FindKeysAsync(cancellationToken) ?? DurableFile.Read(keyFile);
-
     public ValueTask DisposeAsync() => Daemon.DisposeAsync();
 }

@@ -81,18 +81,10 @@ internal static class NodeStopCommand
 
     private static Task<PreviewLeaveResponse> PreviewAsync(
         CommandContext context, MembershipClient daemon, CancellationToken cancellationToken) =>
-        context.WithinTimeoutAsync("predicting the effect of the stop", async token =>
-        {
-            try
-            {
-                return await daemon.CallAsync(
-                    "Previewing the stop", call => daemon.RawAdminService.PreviewLeaveAsync(new PreviewLeaveRequest(), call), token);
-            }
-            catch (MembershipException older) when (older.Reason == MembershipReason.Unsupported)
-            {
-                return new PreviewLeaveResponse();   // a daemon of release 0.1.0 must still be stopped
-            }
-        }, cancellationToken);
+        context.WithinTimeoutAsync(
+            "predicting the effect of the stop", token =>
+                daemon.CallAsync("Previewing the stop", call => daemon.RawAdminService.PreviewLeaveAsync(new(), call), token),
+            cancellationToken);
 
     private static string? DescribeHarm(string node, PreviewLeaveResponse preview) => preview switch
     {

@@ -34,8 +34,6 @@ internal static class RestartAdvice
     private static string JoinSettingNames(IEnumerable<ConfigurationDifference> differences) =>
         string.Join(", ", differences.Select(static difference => difference.What));
 
-    // A changed node address needs a full cluster restart only with an older daemon, which does not report which node must restart.
     private static bool NeedsClusterRestart(ConfigurationDifference difference) =>
-        ConfigurationKeys.FindScope(difference.What) == KeyScope.FullRestart
-        || (difference.RestartOf.Length == 0 && difference.What.StartsWith("nodes.", StringComparison.Ordinal));
+        ConfigurationKeys.FindScope(difference.What) == KeyScope.FullRestart;
 }

@@ -109,8 +109,8 @@ internal static class FenceCommands
             .WithDaemon(host, async (context, _, cancellationToken) =>
             {
                 await using var daemon = await context.ConnectAsync(cancellationToken);
-                var events = await FencingStateReader.CallAsync(
-                    context, daemon, "reading the fencing history", daemon.Fencing.GetHistoryAsync, cancellationToken);
+                var events = await context.WithinTimeoutAsync(
+                    "reading the fencing history", daemon.Fencing.GetHistoryAsync, cancellationToken);
                 context.WriteResult(
                     () => new FencingHistoryJson(events.Select(FencingOperationJson.From)),
                     () => DrawHistory(events, host));
@@ -143,8 +143,7 @@ internal static class FenceCommands
     private static async Task<IReadOnlyList<string>> DescribeConsequencesAsync(
         CommandContext context, MembershipClient daemon, Machine machine, CancellationToken cancellationToken)
     {
-        var resources = await context.WithinTimeoutAsync(
-            "reading the resources", token => ResourceTableReader.ReadOrEmptyAsync(daemon, token), cancellationToken);
+        var resources = await ResourceTableReader.ReadAsync(context, daemon, cancellationToken);
         var quorum = await context.WithinTimeoutAsync("reading quorum", daemon.GetQuorumAsync, cancellationToken);
         var resourcesOnNode = resources.Resources.Where(resource => resource.Owner == machine.Node)
             .Select(static resource => resource.Name)

@@ -14,7 +14,7 @@ internal sealed class GroupEventWatcher(CommandContext context, MembershipClient
 
     private long _messageCount;
     private ulong _position;   // The position of the last printed event, or the initial resume position.
-    private string? _incarnation;     // The daemon's incarnation id. Null before the first response.
+    private string _incarnation = "";   // The daemon's incarnation id. Empty before the first response.
 
     /// <summary>Runs until the message count is reached, the user interrupts the command, or the daemon ends the stream.</summary>
     public async Task<int> RunAsync(WatchGroupRequest request, IReadOnlyDictionary<uint, string> names, CancellationToken cancellationToken)
@@ -29,7 +29,7 @@ internal sealed class GroupEventWatcher(CommandContext context, MembershipClient
         _position = request.AfterPosition;
         try
         {
-            await stream.WriteToAsync(lines, response => Write(writer, response, request), cancellationToken);
+            await stream.WriteToAsync(lines, response => Write(writer, response), cancellationToken);
             return ExitCode.Ok;
         }
         catch (CliException ended) when (ended.InnerException is MembershipException { ErrorCode: SlowWatcherErrorCode } cut)
@@ -42,12 +42,9 @@ internal sealed class GroupEventWatcher(CommandContext context, MembershipClient
     }
 
     // Prints the events of one response. Returns true when the message count is reached.
-    private bool Write(GroupEventWriter writer, WatchGroupResponse response, WatchGroupRequest request)
+    private bool Write(GroupEventWriter writer, WatchGroupResponse response)
     {
-        // An older daemon cannot resume and would silently skip events.
-        if (_incarnation is null && response.Boot.Length == 0 && request.AfterPosition > 0)
-            throw new CliException(ErrorCatalogue.Unsupported, ("detail", "resuming a group watch after a position"));
-        if (_incarnation is null || response.Boot.Length > 0)
+        if (response.Boot.Length > 0)
             _incarnation = response.Boot;
         var digestIndex = 0;
         foreach (var item in response.Events)
@@ -78,9 +75,9 @@ internal sealed class GroupEventWatcher(CommandContext context, MembershipClient
 
     private CliException ReportDisconnect(GroupEventWriter writer, Cut cut)
     {
-        writer.WriteDisconnect(cut, _incarnation ?? "");
+        writer.WriteDisconnect(cut, _incarnation);
         return new CliException(
             ErrorCatalogue.GroupReaderDisconnected, ("detail", cut.Reason),
-            ("from", $" with --after {cut.Resume}{(_incarnation is { Length: > 0 } ? $" --boot {_incarnation}" : "")}"));
+            ("from", $" with --after {cut.Resume}{(_incarnation.Length > 0 ? $" --boot {_incarnation}" : "")}"));
     }
 }

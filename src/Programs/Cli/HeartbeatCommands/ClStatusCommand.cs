@@ -1,4 +1,3 @@
-using Membership.Cli.Resources;
 using Membership.Text;
 using Membership.V1;
 
@@ -90,7 +89,7 @@ internal static class ClStatusCommand
         await context.WithinTimeoutAsync("reading the status", async token =>
         {
             await using var daemon = await context.ConnectAsync(token);
-            return (await daemon.GetStatusAsync(token), await ResourceTableReader.ReadOrEmptyAsync(daemon, token));
+            return (await daemon.GetStatusAsync(token), await daemon.Resources.ListAsync(token));
         }, cancellationToken);
 
     /// <summary>The definition of a <c>cl_status</c> sub-command.</summary>

@@ -7,6 +7,8 @@ namespace Membership.Cli.Problems;
 /// </summary>
 internal sealed class ProblemList
 {
+    private static readonly Version OldestDaemon = new(0, 3, 0);
+
     private ProblemList(IReadOnlyList<Problem> all) => All = all;
 
     /// <summary>All problems, most severe first and hidden ones last.</summary>
@@ -26,8 +28,13 @@ internal sealed class ProblemList
     public static string GetKind(Problem problem) => problem.Id.Split(':')[0];
 
     /// <summary>Extracts the problem list from a status response.</summary>
+    /// <exception cref="CliException">The daemon is unsupported, so an empty list would not show that the cluster is healthy.</exception>
     public static ProblemList FromStatus(GetStatusResponse status) =>
-        new(IsFromLegacyDaemon(status) ? [.. LegacyStatusProblems.FromStatus(status)] : status.Problems);
+        Version.TryParse(status.Version, out var version) && version < OldestDaemon
+            ? throw new CliException(
+                ErrorCatalogue.Unsupported,
+                ("detail", $"{status.NodeName} runs membershipd {version}, and this mbr needs {OldestDaemon} or later"))
+            : new(status.Problems);
 
     /// <summary>
     /// Returns the problems of some resources, or of their copies. It also filters by kind, because a node or the cluster may have the
@@ -43,7 +50,4 @@ internal sealed class ProblemList
 
     /// <summary>Returns the list without the problems of the given kind.</summary>
     public ProblemList WithoutKind(string kind) => new([.. All.Where(problem => GetKind(problem) != kind)]);
-
-    // A daemon that supports the problem list always reports either a problem or the impact of the next failure.
-    private static bool IsFromLegacyDaemon(GetStatusResponse status) => status.Problems.Count == 0 && status.NextFailure.Length == 0;
 }

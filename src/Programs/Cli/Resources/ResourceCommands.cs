@@ -106,19 +106,7 @@ internal static class ResourceCommands
     /// <summary>Builds <c>resource restart</c>.</summary>
     public static Command CreateRestartCommand(CliHost host) => CreateChangeCommand(
         host, "restart", "Restart a resource and those that run with it, and wait until they are running again.", [],
-        async (resources, _, name, _, token) =>
-        {
-            try
-            {
-                return (await resources.RestartAsync(name, token), ResourceWaitCondition.Running);
-            }
-            catch (MembershipException tooOld) when (tooOld.Reason is MembershipReason.Unsupported)
-            {
-                throw new CliException(
-                    ErrorCatalogue.Unsupported, tooOld,
-                    ("detail", $"restarting a resource; until it is upgraded, run mbr resource stop {name} and mbr resource start {name}"));
-            }
-        });
+        async (resources, _, name, _, token) => (await resources.RestartAsync(name, token), ResourceWaitCondition.Running));
 
     /// <summary>Builds <c>resource confirm-stopped</c>.</summary>
     public static Command CreateConfirmStoppedCommand(CliHost host)

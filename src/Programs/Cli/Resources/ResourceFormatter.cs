@@ -38,27 +38,20 @@ internal sealed class ResourceFormatter(ResourceTable table)
             ? $": {reason.TrimEnd('.')}"
             : "");
 
-    /// <summary>Adds the resource table of <c>mbr status</c> to a screen. Adds nothing if no resources are configured or pending.</summary>
-    /// <param name="screen">The screen to append to.</param>
-    /// <param name="showNotes">Whether to describe resource problems below the table, because no problem list shows them.</param>
-    public void AddSummary(Screen screen, bool showNotes)
+    /// <summary>Adds the resource table of <c>mbr status</c> to a screen. Adds nothing if no resources are configured.</summary>
+    public void AddSummary(Screen screen)
     {
-        if (table.Resources.Count == 0 && !(showNotes && table.Nodes.Any(static node => node.SectionDiffers)))
-            return;
+        if (table.Resources.Count == 0) return;
         screen.AddLine();
-        if (table.Resources.Count > 0)
+        var hasAddresses = table.Resources.Any(static resource => resource.Address.Length > 0);
+        var rows = new Table(hasAddresses ? [.. SummaryHeadings, "ADDRESS"] : SummaryHeadings);
+        foreach (var resource in table.Resources)
         {
-            var hasAddresses = table.Resources.Any(static resource => resource.Address.Length > 0);
-            var rows = new Table(hasAddresses ? [.. SummaryHeadings, "ADDRESS"] : SummaryHeadings);
-            foreach (var resource in table.Resources)
-            {
-                var cells = CreateSummaryRow(resource, FormatIntent(resource));
-                rows.AddRow(resource.Address.Length > 0 ? [.. cells, new(resource.Address)] : cells);
-            }
-
-            rows.WriteTo(screen);
+            var cells = CreateSummaryRow(resource, FormatIntent(resource));
+            rows.AddRow(resource.Address.Length > 0 ? [.. cells, new(resource.Address)] : cells);
         }
-        if (showNotes) AddNotes(screen);
+
+        rows.WriteTo(screen);
     }
 
     /// <summary>Draws the full resource table for <c>mbr resource list</c>.</summary>
@@ -186,7 +179,7 @@ internal sealed class ResourceFormatter(ResourceTable table)
         resource.State is ResourceState.Failed or ResourceState.Blocked
             || resource is { NeedsOperator: true, State: not ResourceState.Running };
 
-    /// <summary>Returns a reason code for JSON output. A daemon that predates the codes sends none.</summary>
+    /// <summary>Returns a reason code for JSON output, where it is never empty.</summary>
     public static string FormatCode(string code) => code.Length > 0 ? code : "unspecified";
 
     // An operator's stop is left out where the state already says it.

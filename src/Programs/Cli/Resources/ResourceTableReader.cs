@@ -7,40 +7,11 @@ namespace Membership.Cli.Resources;
 /// <summary>Reads the resource table from a daemon and looks up resources and nodes named on the command line.</summary>
 internal static class ResourceTableReader
 {
-    /// <summary>
-    /// Reads the resource table within the command's timeout. If the daemon is too old, the error names the node to upgrade.
-    /// </summary>
-    public static async Task<ResourceTable> ReadAsync(CommandContext context, MembershipClient daemon, CancellationToken cancellationToken)
-    {
-        try
-        {
-            return await context.WithinTimeoutAsync("reading the resources", daemon.Resources.ListAsync, cancellationToken);
-        }
-        catch (CliException unsupported) when (unsupported.Entry == ErrorCatalogue.Unsupported)
-        {
-            var status = await context.ReadStatusAsync(daemon, cancellationToken);
-            throw new CliException(
-                ErrorCatalogue.ResourcesUnsupported, unsupported, ("node", status.NodeName), ("version", status.Version));
-        }
-    }
+    /// <summary>Reads the resource table within the command's timeout.</summary>
+    public static Task<ResourceTable> ReadAsync(CommandContext context, MembershipClient daemon, CancellationToken cancellationToken) =>
+        context.WithinTimeoutAsync("reading the resources", daemon.Resources.ListAsync, cancellationToken);
 
-    /// <summary>
-    /// Reads the resource table, or returns an empty one if the daemon does not support resources. For screens that also show other
-    /// information.
-    /// </summary>
-    public static async Task<ResourceTable> ReadOrEmptyAsync(MembershipClient daemon, CancellationToken cancellationToken)
-    {
-        try
-        {
-            return await daemon.Resources.ListAsync(cancellationToken);
-        }
-        catch (MembershipException unsupported) when (unsupported.Reason is MembershipReason.Unsupported)
-        {
-            return new ResourceTable();
-        }
-    }
-
-    /// <summary>Reads a resource's keys and recent output, without passwords. Empty if the daemon does not show them.</summary>
+    /// <summary>Reads a resource's keys and recent output, without passwords. Empty if the caller may not read them.</summary>
     public static async Task<GetResourceDetailsResponse> ReadDetailsAsync(
         MembershipClient daemon, string name, CancellationToken cancellationToken)
     {
@@ -51,7 +22,7 @@ internal static class ResourceTableReader
                 call => daemon.RawResourceService.GetResourceDetailsAsync(new() { Name = name, WithOutput = true }, call),
                 cancellationToken);
         }
-        catch (MembershipException refused) when (refused.Reason is MembershipReason.Unsupported or MembershipReason.Denied)
+        catch (MembershipException refused) when (refused.Reason is MembershipReason.Denied)
         {
             return new GetResourceDetailsResponse();
         }

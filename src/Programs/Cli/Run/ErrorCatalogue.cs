@@ -201,7 +201,7 @@ internal static partial class ErrorCatalogue
     public static readonly ErrorEntry Unsupported = new("MB1303", ExitCode.Failed,
         "the daemon does not support this operation: {detail}",
         "the daemon is older than this mbr, or was started without the feature",
-        "compare mbr version with the version in mbr node list");
+        "compare mbr version with the version in mbr node list, and upgrade daemons before their clients");
 
     public static readonly ErrorEntry InvalidDaemonState = new("MB1304", ExitCode.BadData,
         "the daemon cannot perform this operation now: {detail}",
@@ -239,11 +239,6 @@ internal static partial class ErrorCatalogue
         "the change was committed, but the cluster could not carry it out, for the reason above",
         "see mbr why {resource}");
 
-    public static readonly ErrorEntry ResourcesUnsupported = new("MB1311", ExitCode.Failed,
-        "the daemon on {node} (version {version}) is too old to support resources",
-        "failover of virtual IPs and services was added in a later version of membershipd",
-        "upgrade membershipd on {node} and on every node that mbr node list shows with the same version");
-
     public static readonly ErrorEntry ReloadTimedOut = new("MB1312", ExitCode.TimedOut,
         "the new configuration is not active after {limit}: {state}",
         "a configuration takes effect when all members have read the same file; until then the cluster keeps its current configuration",
@@ -253,11 +248,6 @@ internal static partial class ErrorCatalogue
         "the daemon's configuration file has {count}, the first {place}: {problem}",
         "nothing was applied on any node; the cluster keeps its current configuration",
         "correct the error; {remedy}");
-
-    public static readonly ErrorEntry DaemonReloadsKeysOnly = new("MB1314", ExitCode.Failed,
-        "the daemon on {node} (version {version}) reloaded only keys and roles",
-        "changing nodes, votes, quorum and timing without a restart requires a later version of membershipd",
-        "upgrade membershipd on {node} and on every node that mbr node list shows with the same version, then run mbr config reload again");
 
     public static readonly ErrorEntry ReloadRefused = new("MB1315", ExitCode.Failed,
         "nothing was applied: key_file has changed in the configuration",
@@ -299,11 +289,6 @@ internal static partial class ErrorCatalogue
         "the fence devices of {node} did not report its power state: {detail}",
         "the device is faulty, unreachable or misconfigured; until that is fixed, {node} cannot be fenced from this node",
         "fix the error above, then run mbr fence test {node} again");
-
-    public static readonly ErrorEntry FencingUnsupported = new("MB1323", ExitCode.Failed,
-        "the daemon on {node} (version {version}) is too old to support fencing",
-        "fencing was added in a later version of membershipd",
-        "upgrade membershipd on {node} and on every node that mbr node list shows with the same version");
 
     public static readonly ErrorEntry ServerWaitTimedOut = new("MB1324", ExitCode.TimedOut,
         "still waiting after {limit}: {detail}",

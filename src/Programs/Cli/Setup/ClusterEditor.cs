@@ -27,8 +27,7 @@ internal sealed class ClusterEditor(CommandContext context, ManagedConfiguration
         client.ReadBundleAsync(cluster.State.Desired.Version, includeSecrets: true, cancellationToken);
 
     /// <summary>Returns the keys that the daemon uses, in the format of a key file. This node's own key file may differ.</summary>
-    public Task<byte[]> ReadKeysAsync(SettledCluster cluster, CancellationToken cancellationToken) =>
-        client.ReadKeysAsync(cluster.File.KeyFile, cancellationToken);
+    public Task<byte[]> ReadKeysAsync(CancellationToken cancellationToken) => client.ReadKeysAsync(cancellationToken);
 
     /// <summary>Waits until no change is in progress. Throws if this node is unmanaged or its file was edited by hand.</summary>
     public async Task<SettledCluster> ReadSettledAsync(CancellationToken cancellationToken)

@@ -58,7 +58,7 @@ internal sealed class NodeAdmission
     private async Task<JoinReply> PrepareAsync(JoinRequest request, CancellationToken cancellationToken)
     {
         var present = await _cluster.ReadSettledAsync(cancellationToken);
-        var keys = KeyFileEntry.Parse(present.File.KeyFile, await _cluster.ReadKeysAsync(present, cancellationToken));
+        var keys = KeyFileEntry.Parse(present.File.KeyFile, await _cluster.ReadKeysAsync(cancellationToken));
         if (request.IsConfigured && !keys.Any(key =>
             CryptographicOperations.FixedTimeEquals(HMACSHA256.HashData(key.Secret, request.Secret), request.KeyProof)))
             throw SetupReports.Fail(
@@ -77,7 +77,7 @@ internal sealed class NodeAdmission
         return new JoinReply(Node: new NodeFiles(
             present.State.Desired.Version, present.State.Desired.Digest, bundle.File.ToByteArray(),
             bundle.Secrets.ToDictionary(static secret => secret.Key, static secret => secret.Value.ToByteArray()),
-            await _cluster.ReadKeysAsync(present, cancellationToken),
+            await _cluster.ReadKeysAsync(cancellationToken),
             !File.GetUnixFileMode(present.File.Location).HasFlag(UnixFileMode.OtherRead)));
     }
 

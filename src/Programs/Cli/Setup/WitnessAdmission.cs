@@ -66,7 +66,7 @@ internal sealed class WitnessAdmission
         var listen = address.Address is { } ip && (IPAddress.IsLoopback(ip) || request.HostAddresses.Contains(address.Host)) ? ip
             : request.HostAddresses.Any(static each => each.Contains(':', StringComparison.Ordinal)) ? IPAddress.IPv6Any
             : IPAddress.Any;
-        var key = KeyFileEntry.Parse(file.KeyFile, await _cluster.ReadKeysAsync(present, cancellationToken))
+        var key = KeyFileEntry.Parse(file.KeyFile, await _cluster.ReadKeysAsync(cancellationToken))
             .First(static each => each.IsActive);
         _prepared = new PreparedWitness(file.Cluster, present.Self.Name, address, fingerprint, key);
         return new JoinReply(Witness: new WitnessFiles(

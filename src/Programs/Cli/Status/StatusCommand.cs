@@ -55,7 +55,7 @@ internal static class StatusCommand
         var (status, resources) = await context.WithinTimeoutAsync("reading the status", async token =>
         {
             await using var daemon = await context.ConnectAsync(token);
-            return (await daemon.GetStatusAsync(token), await ResourceTableReader.ReadOrEmptyAsync(daemon, token));
+            return (await daemon.GetStatusAsync(token), await daemon.Resources.ListAsync(token));
         }, cancellationToken);
         context.WriteResult(
             () => StatusJson.From(status, resources, context.Socket),
@@ -120,8 +120,7 @@ internal static class StatusCommand
         if (!forceRedraw && changes.Count == 0) return status.Quorate;
         foreach (var line in changes)
             AddRecentEvent(events, $"{context.Host.Time.GetLocalNow().ToString("HH:mm:ss", CultureInfo.InvariantCulture)}  {line}");
-        var resources = await context.WithinTimeoutAsync(
-            "reading the resources", token => ResourceTableReader.ReadOrEmptyAsync(daemon, token), cancellationToken);
+        var resources = await ResourceTableReader.ReadAsync(context, daemon, cancellationToken);
         var terminal = context.Host.Terminal;
         if (terminal.SupportsRedraw && !context.Json)
         {

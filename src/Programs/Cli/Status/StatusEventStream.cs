@@ -69,15 +69,14 @@ internal sealed class StatusEventStream : IAsyncDisposable
         await _tables.DisposeAsync();
     }
 
-    // Returns null if the daemon does not support an optional watch or has closed it. The view watch alone is sufficient.
+    // Returns null if the daemon has closed an optional watch. The view watch alone is sufficient.
     private static async Task<T?> AwaitOptionalAsync<T>(Task<T> pending) where T : class
     {
         try
         {
             return await pending;
         }
-        catch (CliException unavailable)
-            when (unavailable.Entry == ErrorCatalogue.Unsupported || unavailable.Entry == ErrorCatalogue.StreamEnded)
+        catch (CliException ended) when (ended.Entry == ErrorCatalogue.StreamEnded)
         {
             return null;
         }

@@ -21,13 +21,9 @@ internal sealed class StatusScreen(string socket, Terminal terminal)
         AddHeadline(screen, status, age);
         if (status.NextFailure.Length > 0) screen.AddLine(new StyledSpan($"   {status.NextFailure}"));
         new ProblemFormatter(now).AddTo(screen, ProblemList.FromStatus(status), ProblemFormatter.ShownMax);
-        // Older daemons do not report this as a problem.
-        if (status.FaultInjection && !status.Problems.Any(static problem => ProblemList.GetKind(problem) == "fault-injection"))
-            screen.AddLine(
-                new StyledSpan($" {_symbols.Bar} this daemon runs with --allow-fault-injection: not for production.", TextStyle.Warning));
         screen.AddLine();
         CreateNodeTable(status, status.Nodes).WriteTo(screen);
-        new ResourceFormatter(resources).AddSummary(screen, showNotes: status.NextFailure.Length == 0);
+        new ResourceFormatter(resources).AddSummary(screen);
         return screen;
     }
 
