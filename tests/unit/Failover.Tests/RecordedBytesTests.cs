@@ -84,6 +84,26 @@ public sealed class RecordedBytesTests
         Assert.Equal((version, true), (record.ProtocolVersion, reader.IsComplete));
     });
 
+    [Theory]
+    [InlineData(5u)]
+    [InlineData(6u)]
+    [InlineData(7u)]
+    public void Stopped_cluster_starts_from_its_recorded_disks_with_the_same_commands(uint version)
+    {
+        var cluster = new FailoverTestCluster(3, Resources);
+        var disks = Load(version, DiskRecord);
+        foreach (var node in cluster.Nodes)
+            node.StartFrom(Assert.IsType<PersistedTableState>(PersistedTableState.Decode(disks.Last(line => line.Node == node.Id).Bytes)));
+        cluster[2].Start();   // another incarnation than the one whose restart lease is recorded
+
+        cluster.FormViews([1, 2, 3]);
+        cluster.RunForSeconds(5);
+
+        Assert.Equal(["web"], cluster[1].Failover.State.Resources.Where(static each => each.IsHeld).Select(static each => each.Spec.Name));
+        Assert.Empty(cluster[1].Failover.State.Standby);
+        Assert.All(["db", "ip", "big"], name => Assert.Equal(ResourceState.Running, cluster.StatusOf(name).State));
+    }
+
     /// <summary>Returns node 2 as a member of its first recorded view.</summary>
     internal static TableMember LoadFirstReport(uint version)
     {
