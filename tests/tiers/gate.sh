@@ -67,8 +67,7 @@ gate_build() {
     uncounted build_projects "${projects[@]}" tests/coyote/Runner/Membership.Exploration.csproj
 }
 
-# The unit tests, the integration tests that run in one process, the simulator's saved scenarios and twenty of its seeds, and a short
-# Coyote search of partitions.
+# The unit tests, the integration tests that run in one process, the simulator's scenarios, and a short Coyote search of partitions.
 gate_tests() {
     local projects projects_at_once narrow_filter=without_long_searches
     projects_at_once=$(nproc)
@@ -89,7 +88,7 @@ gate_lint() { scripts/lint.sh; }
 # those of two nodes, and the deep tier all of them.
 gate_explore() { explore --iterations 8 --exhaust 0; }
 
-# The long searches among the xunit tests: Coyote's other clusters, each workload of the simulator, and the exhaustive models.
+# The long searches among the xunit tests: Coyote's other clusters, the simulator's seeds, and random and exhaustive histories.
 gate_search() {
     local project projects=() narrow_filter=only_long_searches results=$results/search
     mkdir -p "$results"

@@ -3,13 +3,18 @@
 
 # The xunit tests that the stage "search" runs instead of the stage "tests", by project. Each word is a part of a test's full name.
 declare -A long_searches=(
-    [tests/tools/Simulation]='SimulationTests.Workload_violates SimulationTests.Text_of_a_plan_repeats SoakTests.Hour_with'
+    [tests/tools/Simulation]='SimulationTests.Workload_violates SimulationTests.Text_of_a_plan_repeats SimulationTests.Random_seeds
+        SoakTests.'
     [tests/coyote/Cluster]='SuiteTests.Permanent_link_failure SuiteTests.Duplicate_delivery SuiteTests.Every_offered_action
-        IdealTests.Exhaustive_search'
+        SuiteTests.Two_quorate_partitions IdealTests.Exhaustive_search'
     [tests/coyote/Partitions]='PartitionTests.Five_nodes PartitionTests.Even_split PartitionTests.Tie_breaker PartitionTests.Pair_with
         PartitionTests.Replicas_ PartitionTests.Caches_ PartitionTests.One_failure ReplicaSearchTests.'
     [tests/tools/ActivitySearch]='ActivitySearchTests.No_history'
-    [tests/unit/Failover.Tests]='RandomEventOrderTests.'
+    [tests/tools/Fuzz]='PropertyTests.Arbitrary_bytes'
+    [tests/integration/Daemon.Tests]='IncidentTests.Ten_minutes_of_crashes'
+    [tests/unit/Dlm.Tests]='ModelTests.Lock_table_matches'
+    [tests/unit/Failover.Tests]='RandomEventOrderTests. DecisionLogTests.Log_drops_the_oldest RetryTests.Retry_delay_stays'
+    [tests/unit/Quorum.Tests]='TruthTableTests. FileHistoryTests.With_differing_files HistoryTests.Random_histories'
 )
 
 # without_long_searches PROJECT and only_long_searches PROJECT print complementary conditions for a test filter.
