@@ -82,14 +82,13 @@ check "licenses are installed without the manual" test -s "$root/usr/share/doc/m
 check "the installed daemon runs" grep -qF "$version" <("$root/usr/sbin/membershipd" --version)
 
 "$repository/packaging/rpm/build.sh" "$version.1" "$glibc" "$work"/deb/membership{,-corosync,-dbgsym} "$work/newer" >/dev/null
-start_target="start --job-mode=ignore-dependencies membership-resources.target"
 transact --upgrade "$work"/newer/membership{,-corosync}-[0-9]*.rpm
 check "an upgrade restarts the daemon first and disables nothing" \
-    unit_changes_are "$start_target" "try-restart membership"{d,-keeper,-witness,-page}.service
+    unit_changes_are "try-restart membership"{d,-keeper,-witness,-page}.service
 
 mkdir -p "$root/sys/kernel/dlm/lockspace"
 transact --upgrade --oldpackage "$main" "$packages"/membership-corosync-*.rpm
-check "nothing is restarted while dlm is in use" unit_changes_are "$start_target"
+check "nothing is restarted while dlm is in use" unit_changes_are
 check "the reason is printed" grep -q 'dlm lockspaces are in use' "$work/output"
 
 touch "$root/etc/membership/membership.yaml"
