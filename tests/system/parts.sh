@@ -149,7 +149,7 @@ system_shared-state() { run_system_part shared-state '^tests/system/EndToEnd/'; 
 # MEMBERSHIP_FAULT_MINUTES (2). Then the snapshots of 200 MiB of state, and the reads of a cache beside a frozen instance.
 system_state() {
     local test logs=()
-    tests/system/Upgrade/earlier-sdk.sh e68b6136 || return 1
+    tests/system/Upgrade/earlier-sdk.sh 96492a37 || return 1
     echo "seed ${MEMBERSHIP_TEST_SEED:-1}; the steps appear in .build/state/*/steps"
     rm -rf .build/state
     (run_state_test CounterTests & run_state_test SessionTests; wait)
@@ -265,10 +265,10 @@ system_generative-mutant() {
 system_databases() { run_lab_part databases; }
 
 # PostgreSQL's parameters, backups, recovery and upgrades as the manual describes them. With micromamba, also version 14 and the newest
-# one from conda-forge. Also the rolling upgrade from 0.2.0 under a running database, with the build that the part "upgrade" uses.
+# one from conda-forge. Also the rolling upgrade from 0.3.0 under a running database, with the build that the part "upgrade" uses.
 system_postgresql-manual() {
     tests/system/unpack-postgresql.sh 14 newest || echo "could not install the other versions of PostgreSQL: their tests are skipped"
-    bash -c '. tests/system/Upgrade/builds.sh && find_build e68b6136' >/dev/null || echo "could not build 0.2.0: its test is skipped"
+    bash -c '. tests/system/Upgrade/builds.sh && find_build 96492a37' >/dev/null || echo "could not build 0.3.0: its test is skipped"
     run_lab_part postgresql-manual
 }
 
@@ -374,8 +374,8 @@ system_install() { run_system_part install '^tests/integration/(Samples|Packages
 # The rpm packages have the files of the Debian packages, and their scriptlets act alike on installation, upgrade and removal.
 system_rpm() { packaging/debian/build.sh && tests/system/Packages/rpm.sh .build/debian; }
 
-# packaging/release.sh builds each package once with its checksum, and clusters of 0.2.0 and 0.1.0 upgrade from the apt repository
-# without a failed request. That of 0.2.0 keeps a replicated dictionary and its checkpoints.
+# packaging/release.sh builds each package once with its checksum, and a cluster of 0.3.0 upgrades from the apt repository
+# without a failed request. It keeps a replicated dictionary and its checkpoints.
 system_release() { one_test check_release; }
 
 check_release() (
@@ -383,8 +383,7 @@ check_release() (
     trap 'gpgconf --kill all; rm -rf "$GNUPGHOME"' EXIT
     gpg --batch --quiet --passphrase '' --quick-generate-key 'Test key' ed25519 sign 1d || exit 1
     packaging/release.sh --despite-stale-tests --sign 'Test key' || exit 1
-    tests/system/Packages/apt-upgrade.sh .build/release/apt e68b6136 --with-state || exit 1
-    tests/system/Packages/apt-upgrade.sh .build/release/apt 4b542a6b || exit 1
+    tests/system/Packages/apt-upgrade.sh .build/release/apt 96492a37 || exit 1
     cd .build/release && sha256sum --check --strict --quiet SHA256SUMS || exit 1
     diff <(cut -c 67- SHA256SUMS | sed -E 's/[-_.][0-9].*\.(deb|rpm|gz|nupkg|whl)$/ \1/' | LC_ALL=C sort) - <<END
 Membership.AspNetCore nupkg
@@ -438,13 +437,13 @@ system_owners() {
     ((failures == 0))
 }
 
-# Rolling upgrades from 0.2.0 and 0.1.0, managed and unmanaged, also under systemd and with three releases in one cluster; stopped
-# clusters of older builds; and the refusal of older daemons. Builds those releases from the git history, unless a variable such as
-# MEMBERSHIP_BUILD_4b542a6b names an existing build.
+# Rolling upgrades from 0.3.0, managed and unmanaged, also under systemd; mixed daemons, keepers and witnesses; stopped clusters of earlier
+# protocol versions; and the refusal of older daemons. Builds 0.3.0 from the git history, unless MEMBERSHIP_BUILD_96492a37 names an
+# existing build.
 system_upgrade() {
     local code=0 logs=(.build/upgrade.log)
     tests/system/Upgrade/run.sh | tee "${logs[-1]}" || code=1
-    # These tests use the builds of both releases that run.sh has just made.
+    # These tests use the build that run.sh has just made.
     logs+=(.build/upgrade-systemd.log)
     run_lab_part upgrade | tee "${logs[-1]}" || code=1
     add_up "${logs[@]}"

@@ -1,5 +1,5 @@
 // The ASP.NET application of the shared state tests. With "--state counters" or "--state blocks", it is a replica of that state.
-// It is also built on the SDK of 0.2.0, so it uses nothing newer.
+// It is also built on the SDK of 0.3.0, so it uses nothing newer.
 using System.Security.Cryptography;
 using System.Text;
 using Membership.Client;

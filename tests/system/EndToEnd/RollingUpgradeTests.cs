@@ -10,8 +10,8 @@ namespace Membership.EndToEnd;
 [Trait("Depth", "system")]
 public sealed class RollingUpgradeTests(ITestOutputHelper output)
 {
-    private const string Release1 = "4b542a6b", Release2 = "e68b6136";
-    private const int CurrentVersion = 7;
+    private const string Release = "96492a37";
+    private const int EarlierVersion = 7, CurrentVersion = 8;
     private const string AddressLog = "/run/address-changes";
 
     private static readonly ClusterTopology ThreeNodes = FencedCluster.ThreeNodes with
@@ -28,31 +28,21 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output)
 
     private static readonly string[] Services = ["db", "disk", "moved", "stopped"];
 
-    [EarlierReleaseFact(Release1)]
-    public Task Three_nodes_upgrade_from_0_1_without_restarting_a_resource_or_losing_a_setting() =>
-        TestUpgradeAsync(ThreeNodes, Release1, 5);
+    [EarlierReleaseFact(Release)]
+    public Task Three_nodes_upgrade_from_0_3_without_restarting_a_resource_or_losing_a_setting() => TestUpgradeAsync(ThreeNodes);
 
-    [EarlierReleaseFact(Release2)]
-    public Task Three_nodes_upgrade_from_0_2_without_restarting_a_resource_or_losing_a_setting() =>
-        TestUpgradeAsync(ThreeNodes, Release2, 6);
+    [EarlierReleaseFact(Release)]
+    public Task Pair_with_a_witness_upgrades_from_0_3_without_restarting_a_resource_or_losing_a_setting() => TestUpgradeAsync(Pair);
 
-    [EarlierReleaseFact(Release1)]
-    public Task Pair_with_a_witness_upgrades_from_0_1_without_restarting_a_resource_or_losing_a_setting() =>
-        TestUpgradeAsync(Pair, Release1, 5);
-
-    [EarlierReleaseFact(Release2)]
-    public Task Pair_with_a_witness_upgrades_from_0_2_without_restarting_a_resource_or_losing_a_setting() =>
-        TestUpgradeAsync(Pair, Release2, 6);
-
-    private async Task TestUpgradeAsync(ClusterTopology topology, string release, int earlierVersion)
+    private async Task TestUpgradeAsync(ClusterTopology topology)
     {
-        await using var cluster = await FencedCluster.StartAsync(topology, output.WriteLine, prepare: null, "--release", release);
+        await using var cluster = await FencedCluster.StartAsync(topology, output.WriteLine, prepare: null, "--release", Release);
         var (hosts, nodes, last) = (cluster.Hosts, topology.Nodes.ToList(), topology.Nodes.Last());
         hosts.Run(
             "n1",
             "mbr resource move db n1; mbr resource move disk n2; mbr resource move moved n1; mbr resource stop stopped; "
             + $"mbr resource hold disk; mbr node standby {last} --wait 0");
-        await WaitUntilSettledAsync(cluster, nodes, "n1", earlierVersion);
+        await WaitUntilSettledAsync(cluster, nodes, "n1", EarlierVersion);
         var startCounts = Array.ConvertAll(Services, cluster.CountStarts);
         var token = AcquireFencingToken(hosts, "n1");
         foreach (var node in nodes) hosts.Run(node, $"setsid ip -oneline monitor address </dev/null >{AddressLog} 2>&1 &");
@@ -69,12 +59,12 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output)
 
         foreach (var node in nodes)
         {
-            await WaitUntilSettledAsync(cluster, nodes, node, earlierVersion);
+            await WaitUntilSettledAsync(cluster, nodes, node, EarlierVersion);
             // The order of the package's postinst script. In between, the new daemon works with the old keeper.
             hosts.Run(node, "systemctl restart membershipd");
             if (node == last) await WaitUntilSettledAsync(cluster, nodes, node, CurrentVersion);
             hosts.Run(node, "systemctl restart membership-keeper");
-            await WaitUntilSettledAsync(cluster, nodes, node, node == last ? CurrentVersion : earlierVersion);
+            await WaitUntilSettledAsync(cluster, nodes, node, node == last ? CurrentVersion : EarlierVersion);
             var earlierToken = token;
             token = AcquireFencingToken(hosts, node);
             Assert.True(token > earlierToken, $"{node} got the fencing token {token} after {earlierToken}");

@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # Three hosts of the lab upgrade with apt from a signed repository, while a client sends requests to their virtual IP. Needs root.
-#   apt-upgrade.sh REPOSITORY EARLIER_COMMIT [--with-state]
-# With the option, a checkpoint and the replicated dictionary of an application on the earlier SDK must keep their contents.
+#   apt-upgrade.sh REPOSITORY EARLIER_COMMIT
+# A checkpoint and the replicated dictionary of an application on the earlier SDK must keep their contents.
 set -euo pipefail
-repository=$(realpath "$1") earlier=$2 with_state=${3:-}
+repository=$(realpath "$1") earlier=$2
 here=$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")
 version=$(sed -n '/^Version: /{s///p;q}' "$repository/Packages")
 export LAB=apt$$
@@ -66,7 +66,8 @@ resources:
   - { name: web, type: systemd, unit: nginx, with: web-ip }
 END
 await_health
-[[ -z $with_state ]] || { start_application; write_state n1 0; }
+start_application
+write_state n1 0
 
 tar -C "$repository" -c . | lab run n3 'mkdir /srv/apt && tar -C /srv/apt -x'
 lab run n3 "echo 'pid /run/apt.pid; events {} http { server { listen 8080; root /srv; } }' >/srv/apt.conf
@@ -90,13 +91,13 @@ for host in n1 n2 n3; do
     lab run "$host" 'apt-get update -qq --error-on=any && apt-get upgrade -qq'
     await "$host" "mbr status --json | grep -F '\"version\":\"$version\"'"
     await_health
-    [[ -z $with_state ]] || write_state "$host" "${host#n}"
+    write_state "$host" "${host#n}"
 done
 await n1 "mbr status | grep -w HEALTHY"
 rm "$work/running"
 wait $!
 
 [[ $(sort -u "$work/requests") == 200 ]] || fail "the client got these status codes: $(sort "$work/requests" | uniq -c)"
-[[ -z $with_state ]] || check_state 0 1 2 3
+check_state 0 1 2 3
 [[ -z $(lab power-log) ]] || fail "a host was fenced: $(lab power-log)"
 echo "three hosts upgraded to $version, and all $(wc -l <"$work/requests") requests succeeded"

@@ -6,7 +6,7 @@ set -uo pipefail
 export MEMBERSHIP_NO_WATCHDOG=1
 old=$1 new=$2 lab=$(mktemp -d)
 # shellcheck disable=SC2034  # read by the scenarios
-newest_version=7
+old_version=7 new_version=8
 declare -A pids=() builds=() keepers=()
 trap 'exec 2>/dev/null; kill -KILL "${pids[@]}"; wait; rm -rf "$lab"' EXIT
 ip link set lo up
@@ -48,10 +48,40 @@ exec sleep 100000
 END
     chmod +x "$lab/once"
     {
-        printf 'cluster: upgrade\nkey_file: cluster.key\ntiming: %s\nquorum: %s\nnodes:\n' "$2" "$3"
-        for node in $(seq "$1"); do echo "  - { name: n$node, id: $node, links: [\"127.0.0.4$node:5405\"] }"; done
+        printf 'cluster: earlier\nkey_file: cluster.key\ntiming: %s\nquorum: %s\nnodes:\n' "$2" "$3"
+        for node in $(seq "$1"); do echo "  - { name: n$node, id: $node, links: [\"127.41.0.$node:15405\"] }"; done
         printf 'resources:\n  - { name: once, type: process, command: [%s/once], %s }\n' "$lab" "$4"
     } >"$lab/membership.yaml"
+}
+
+# restore VERSION RESOURCE_KEYS: configures three nodes with the state of a cluster that 0.3.0 ran under an earlier protocol version,
+# because n3 was down. Nodes n1 and n2 have two votes each, and n3 has one and is in standby. The state fixes the cluster's name, its
+# addresses and its timing.
+restore() {
+    local node archive
+    configure 3 wan '{ mode: majority }' "$2"
+    archive=$(dirname "$0")/../../integration/Packages.Tests/Data/96492a37/cluster-at-$1.tar.gz
+    (umask 077 && tar -C "$lab" --no-same-owner --exclude keeper -xzf "$archive") || fail "the archive of version $1"
+    for node in 1 2 3; do mv "$lab/n$node" "$lab/state$node"; done
+}
+
+# shellcheck disable=SC2034  # read by the scenarios
+witness_quorum='{ witness: { address: "127.0.0.50:5403", algorithm: ffsplit, timeout: 2s, ca_file: ../pki/ca.pem,
+  certificate_file: node.pem, key_file: node.key } }'
+
+# start_witness BUILD: starts the witness of witness_quorum, and issues the certificates of a pair.
+start_witness() {
+    local node
+    mkdir -p "$lab/etc1" "$lab/etc2"
+    "$new/mbr/mbr" ca init --dir "$lab/pki" &&
+        "$new/mbr/mbr" ca issue witness --node --san 127.0.0.50 --dir "$lab/pki" --out "$lab/witness" || return 1
+    for node in 1 2; do
+        "$new/mbr/mbr" ca issue "n$node" --san "membership://earlier/node/n$node" --dir "$lab/pki" --out "$lab/etc$node/node" || return 1
+    done
+    printf 'listen: "127.0.0.50:5403"\ntls: { ca: pki/ca.pem, certificate: witness.pem, key: witness.key }\nclusters: any\n' \
+        >"$lab/witness.yaml"
+    "$1/membershipd/membershipd" --witness --config "$lab/witness.yaml" --state-dir "$lab/grants" >"$lab/witness.log" 2>&1 </dev/null &
+    pids[witness]=$!
 }
 
 # start BUILD NODE...: each node has its own configuration directory, for its certificate. Its log covers one run of the daemon.
@@ -106,19 +136,21 @@ reports() {
 
 is_healthy() { reports "$1" '"state":"healthy"' status; }
 is_quorate() { reports "$1" '"quorate":true' quorum status; }
+has_votes() { reports "$1" "\"quorate\":true,\"votes\":$2," quorum status; }
+uses_version() { reports "$1" "\"rules\":$2," quorum status; }
 has_members() { reports "$1" "\"members\":\\[$2\\]" status; }
 runs_on() { reports "$1" "\"state\":\"running\",\"owner\":\"$2\"" resource show once; }
 print_token() { mbr "$1" lock run report --wait 30s -- printenv MBR_LOCK_TOKEN; }
 
 has_connected_to_a_keeper() { (($(grep -c -F 'membershipd[5001]' "$lab/n$1.log") >= $2)); }
 
-# keep_idle_keeper NODE: a daemon's own keeper exits when it is idle, so this starts one that waits for the next daemon, as a unit does.
-keep_idle_keeper() {
-    stop_keepers "$1"
-    rm -f "$lab/keeper$1.log"
-    "${builds[$1]}/membership-keeper/membership-keeper" --dir "$lab/state$1/keeper" >"$lab/keeper$1.log" 2>&1 </dev/null &
-    keepers[$1]=$!
-    await "a keeper waits for the next daemon of n$1" grep -F listening "$lab/keeper$1.log"
+# start_keeper BUILD NODE: a daemon's own keeper exits when it is idle, so this starts one that waits for the next daemon, as a unit does.
+start_keeper() {
+    rm -f "$lab/keeper$2.log"
+    install -d -m 700 "$lab/state$2"
+    "$1/membership-keeper/membership-keeper" --dir "$lab/state$2/keeper" >"$lab/keeper$2.log" 2>&1 </dev/null &
+    keepers[$2]=$! pids[keeper$2]=$!
+    await "a keeper waits for the next daemon of n$2" grep -F listening "$lab/keeper$2.log"
 }
 
 # replace BUILD NODE VERSION: restarts the daemon and then the keeper, like the package's postinst script. The resource is on n2.
@@ -126,14 +158,17 @@ replace() {
     local node=$2 starts
     starts=$(wc -l <"$lab/starts")
     stop_daemons "$node"
-    ((node == 2)) || keep_idle_keeper "$node"
+    if ((node != 2)); then
+        stop_keepers "$node"
+        start_keeper "${builds[$node]}" "$node"
+    fi
     start "$1" "$node"
     await "the daemon of n$node works with the other release's keeper" has_connected_to_a_keeper "$node" 1
     await "n$node sees the resource on n2" runs_on "$node" n2
     stop_keepers "$node"
     await "the daemon of n$node has started its own keeper" has_connected_to_a_keeper "$node" 2
     await "n$node has rejoined" is_healthy "$node"
-    await "n$node uses protocol version $3" reports "$node" "\"rules\":$3," quorum status
+    await "n$node uses protocol version $3" uses_version "$node" "$3"
     await "n$node sees the resource on n2" runs_on "$node" n2
     assert "the resource was not restarted" test "$(wc -l <"$lab/starts")" = "$starts"
     assert "clients of n$node can acquire locks" print_token "$node"
@@ -145,8 +180,8 @@ partition() {
     nft 'add table ip lab; add chain ip lab input { type filter hook input priority 0; }' || return 1
     for one in $1; do
         for other in $2; do
-            nft add rule ip lab input ip saddr "127.0.0.4$one" ip daddr "127.0.0.4$other" drop &&
-                nft add rule ip lab input ip saddr "127.0.0.4$other" ip daddr "127.0.0.4$one" drop || return 1
+            nft add rule ip lab input ip saddr "127.41.0.$one" ip daddr "127.41.0.$other" drop &&
+                nft add rule ip lab input ip saddr "127.41.0.$other" ip daddr "127.41.0.$one" drop || return 1
         done
     done
 }

@@ -1,13 +1,12 @@
 #!/usr/bin/env bash
 # Upgrades three running nodes of an earlier release one at a time, and takes one back on the way. The resource must not restart.
-#   rolling.sh OLD NEW VERSION      VERSION is the protocol version of OLD
+#   rolling.sh OLD NEW
 # shellcheck source=lab.sh
 source "$(dirname "$0")/lab.sh"
-version=$3 value=''
+value=''
 
-# pass_checkpoint FROM TO: writes a checkpoint on one node and reads it on another, if the old release has checkpoints.
+# pass_checkpoint FROM TO: writes a checkpoint on one node and reads it on another.
 pass_checkpoint() {
-    ((version >= 6)) || return 0
     [[ -z $value ]] || assert "n$1 has the last checkpoint" reports "$1" "\"value\":\"$value\"" checkpoint get cursor
     value+=$1
     assert "n$1 writes a checkpoint" mbr "$1" checkpoint put cursor "$value"
@@ -17,21 +16,21 @@ pass_checkpoint() {
 configure 3 wan '{ mode: majority }' 'prefer: n2'
 start "$old" 1 2 3
 await "the old nodes are healthy" is_healthy 1
-await "the old nodes use protocol version $version" reports 1 "\"rules\":$version," quorum status
+await "the old nodes use protocol version $old_version" uses_version 1 "$old_version"
 await "the resource runs on n2" runs_on 1 n2
 start_contenders 1 2 3
 pass_checkpoint 1 3
 
 echo "upgrading n1 and n2"
-replace "$new" 1 "$version"
-replace "$new" 2 "$version"
+replace "$new" 1 "$old_version"
+replace "$new" 2 "$old_version"
 pass_checkpoint 2 3
 echo "downgrading n1, which works until the protocol version changes"
-replace "$old" 1 "$version"
+replace "$old" 1 "$old_version"
 pass_checkpoint 1 2
 echo "upgrading n1 and n3"
-replace "$new" 1 "$version"
-replace "$new" 3 "$newest_version"
+replace "$new" 1 "$old_version"
+replace "$new" 3 "$new_version"
 pass_checkpoint 3 1
 
 assert "the resource is still running" not flock -n "$lab/owner" true

@@ -8,16 +8,16 @@ namespace Membership.EndToEnd.Databases;
 [Trait("Depth", "system")]
 public sealed class PostgresUpgradeTests(ITestOutputHelper output)
 {
-    [EarlierReleaseFact("e68b6136")]
-    public async Task Database_of_0_2_is_not_restarted_by_the_rolling_upgrade_and_then_survives_a_failover()
+    [EarlierReleaseFact("96492a37")]
+    public async Task Database_of_0_3_is_not_restarted_by_the_rolling_upgrade_and_then_survives_a_failover()
     {
-        using var cluster = new PostgresCluster(output.WriteLine, "--release", "e68b6136");
+        using var cluster = new PostgresCluster(output.WriteLine, "--release", "96492a37");
         await cluster.TestAsync(UpgradeAsync);
     }
 
     private static async Task UpgradeAsync(PostgresCluster cluster, ManualHosts hosts)
     {
-        await WaitForQuorumStatusAsync(hosts, "\"rules\": *6");
+        await WaitForQuorumStatusAsync(hosts, "\"rules\": *7");
         await cluster.WaitForWritesAsync("n2");
         var servers = (await cluster.ReadPostmasterAsync("n1"), await cluster.ReadPostmasterAsync("n2"));
 
@@ -33,7 +33,7 @@ public sealed class PostgresUpgradeTests(ITestOutputHelper output)
             await WaitUntilSettledAsync(cluster, node);
         }
 
-        await WaitForQuorumStatusAsync(hosts, "\"rules\": *7");
+        await WaitForQuorumStatusAsync(hosts, "\"rules\": *8");
         await hosts.RunAsync("n1", "mbr status", isRepeated: true);
         await cluster.AssertNothingLostAsync();
         Assert.Equal(servers, (await cluster.ReadPostmasterAsync("n1"), await cluster.ReadPostmasterAsync("n2")));

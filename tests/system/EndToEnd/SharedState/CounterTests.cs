@@ -5,7 +5,7 @@ using Xunit.Abstractions;
 
 namespace Membership.EndToEnd.SharedState;
 
-/// <summary>Four ASP.NET processes, one of them remote, share a dictionary under faults and deployments from the SDK of 0.2.0.</summary>
+/// <summary>Four ASP.NET processes, one of them remote, share a dictionary under faults and deployments from the SDK of 0.3.0.</summary>
 /// <remarks>All increment one counter, which shows the order of writes, and add keys that nothing overwrites, which show any gap.</remarks>
 [Trait("Depth", "system")]
 public sealed class CounterTests(ITestOutputHelper output) : ApplicationTest(output)
@@ -21,7 +21,7 @@ public sealed class CounterTests(ITestOutputHelper output) : ApplicationTest(out
     [RootFact(Timeout = 1_200_000)]
     public async Task No_acknowledged_write_is_lost_or_doubled_and_no_operator_is_needed()
     {
-        var earlier = ApplicationProcess.FindProgram("StateApplication", ".build/earlier-sdk/e68b6136");
+        var earlier = ApplicationProcess.FindProgram("StateApplication", ".build/earlier-sdk/96492a37");
         var current = ApplicationProcess.FindProgram("StateApplication");
         Assert.True(File.Exists(earlier), $"{earlier} does not exist. ./test.sh system state builds it.");
         await StartClusterAsync();
