@@ -22,8 +22,6 @@ public sealed class OldStateDirectoryFixture : IAsyncLifetime, IAsyncDisposable
 
     public string Socket => _cluster.GetSocketPath(1);
 
-    public string Configuration => Path.Combine(_cluster.Folder, "membership.yaml");
-
     /// <inheritdoc/>
     public async Task InitializeAsync()
     {

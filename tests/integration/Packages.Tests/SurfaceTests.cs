@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using Membership.Namespaces;
 using Membership.Packages.Tests.Surface;
 using Mono.Cecil;
@@ -6,81 +7,104 @@ using Xunit;
 namespace Membership.Packages.Tests;
 
 /// <summary>
-/// Tests binary compatibility. Every public type and member of the assemblies of each recorded release must still exist with the same name
-/// and signature.
+/// Tests binary compatibility. Every public type and member of the assemblies of the last release must still exist with the same name and
+/// signature.
 /// </summary>
 public sealed class SurfaceTests
 {
-    /// <summary>
-    /// The accepted breaking changes from replacing this project's gRPC types with the official gRPC packages, each with its reason.
-    /// </summary>
-    private static readonly string[] AcceptedBreakingChanges =
-    [
-        // This type checked for bugs in Google.Protobuf 3.25 that the current version does not have.
-        "Membership.Grpc.Messages.WireCheck",
-        // The official constructor has two more parameters. A program that creates CallOptions or uses its own generated stubs must be
-        // recompiled.
-        "System.Void Grpc.Core.CallOptions::.ctor(Grpc.Core.Metadata,System.Nullable`1<System.DateTime>,System.Threading.CancellationToken,Grpc.Core.WriteOptions)",
-        // A new abstract method that subclasses must implement. Only servers derive from this class.
-        "Grpc.Core.ContextPropagationToken Grpc.Core.ServerCallContext::CreatePropagationTokenCore(Grpc.Core.ContextPropagationOptions)",
-    ];
+    private const string AspNetCore = "Membership.AspNetCore";
 
-    public static IEnumerable<object[]> Releases => ReleaseBaseline.Releases.Select(release => new object[] { release });
+    private static readonly string Baseline = ProgramsUnderTest.GetDataPath($"{ReleaseBaseline.Releases[^1]}/assemblies");
+    private static readonly string Runtime = Path.TrimEndingDirectorySeparator(RuntimeEnvironment.GetRuntimeDirectory());
+    private static readonly string WebRuntime = Runtime.Replace(".NETCore.App", ".AspNetCore.App", StringComparison.Ordinal);
 
-    public static IEnumerable<object[]> Released =>
-        from folder in ReleaseBaseline.Releases.Select(release => $"{release}/assemblies").Prepend("assemblies")
-        from name in ListAssemblies(folder)
-        select new object[] { folder, name };
+    public static IEnumerable<object[]> Released => Names.Select(name => new object[] { name });
+
+    private static IEnumerable<string> Names =>
+        Directory.GetFiles(Baseline, "*.dll").Select(file => Path.GetFileNameWithoutExtension(file));
 
     [Trait("Depth", "daemons")]
-    [Theory]
-    [MemberData(nameof(Releases))]
-    public void ApiCompat_finds_no_breaking_change_since_a_release(string release)
+    [Fact]
+    public void ApiCompat_finds_no_breaking_change_since_the_last_release()
     {
-        var (code, output, error) = ExternalCommand.Execute(
-            "dotnet", ProgramsUnderTest.HangTimeout, "msbuild", ProgramsUnderTest.GetDataPath("ApiCompat.proj"), "-t:Compare", "-nologo",
-            "-nodeReuse:false", $"-p:Baseline={ProgramsUnderTest.GetDataPath($"{release}/assemblies")}",
-            $"-p:Current={Path.TrimEndingDirectorySeparator(AppContext.BaseDirectory)}",
-            $"-p:Runtime={Path.GetDirectoryName(typeof(object).Assembly.Location)}");
+        var folder = Directory.CreateTempSubdirectory("membership-api-");
+        try
+        {
+            var (released, current) = (folder.CreateSubdirectory("released").FullName, folder.CreateSubdirectory("current").FullName);
+            foreach (var name in Names)
+            {
+                CopyWithoutRetiredForwards(name, Path.Combine(released, $"{name}.dll"));
+                File.Copy(GetCurrentPath(name), Path.Combine(current, $"{name}.dll"));
+            }
 
-        Assert.True(code == 0, output + error);
+            var (code, output, error) = ExternalCommand.Execute(
+                "dotnet", ProgramsUnderTest.HangTimeout, "msbuild", ProgramsUnderTest.GetDataPath("ApiCompat.proj"), "-t:Compare",
+                "-nologo", "-nodeReuse:false", $"-p:Baseline={released}", $"-p:Current={current}", $"-p:Runtime={Runtime}",
+                $"-p:WebRuntime={WebRuntime}", $"-p:Libraries={Path.TrimEndingDirectorySeparator(AppContext.BaseDirectory)}");
+
+            Assert.True(code == 0, output + error);
+        }
+        finally
+        {
+            folder.Delete(recursive: true);
+        }
     }
 
     // ApiCompat does not compare default values, so this test does.
-    [Theory]
-    [MemberData(nameof(Releases))]
-    public void Optional_parameters_keep_their_defaults(string release)
+    [Fact]
+    public void Optional_parameters_keep_their_defaults()
     {
-        var names = ListAssemblies($"{release}/assemblies");
-        var released = ListDefaults(ProgramsUnderTest.GetDataPath($"{release}/assemblies"), names);
+        var released = Names.Select(GetReleasedPath).SelectMany(ListDefaults).ToList();
 
         Assert.NotEmpty(released);
-        Assert.Empty(released.Except(ListDefaults(AppContext.BaseDirectory, names)));
+        Assert.Empty(released.Except(Names.Select(GetCurrentPath).SelectMany(ListDefaults)));
     }
 
     [Theory]
     [MemberData(nameof(Released))]
-    public void Every_released_public_type_and_member_still_exists(string folder, string name)
+    public void Every_released_public_type_and_member_still_exists(string name)
     {
-        using var resolver = new DefaultAssemblyResolver();
-        resolver.AddSearchDirectory(AppContext.BaseDirectory);
-        resolver.AddSearchDirectory(Path.GetDirectoryName(typeof(object).Assembly.Location));
-        using var before = AssemblyDefinition.ReadAssembly(Path.Combine(AppContext.BaseDirectory, "Data", folder, $"{name}.dll"));
-        using var now = AssemblyDefinition.ReadAssembly(
-            Path.Combine(AppContext.BaseDirectory, $"{name}.dll"), new ReaderParameters { AssemblyResolver = resolver });
+        using var resolver = CreateResolver();
+        using var before = AssemblyDefinition.ReadAssembly(GetReleasedPath(name));
+        using var now = AssemblyDefinition.ReadAssembly(GetCurrentPath(name), new ReaderParameters { AssemblyResolver = resolver });
         var types = before.MainModule.GetTypes().Where(IsVisible).ToList();
 
         Assert.NotEmpty(types);
-        Assert.Empty(types.SelectMany(type => FindBreakingChanges(type, Find(now, type.FullName))).Except(AcceptedBreakingChanges));
+        Assert.Empty(types.SelectMany(type => FindBreakingChanges(type, Find(now, type.FullName))));
     }
 
-    private static List<string> ListAssemblies(string folder) =>
-        [.. Directory.GetFiles(ProgramsUnderTest.GetDataPath(folder), "*.dll").Select(file => Path.GetFileNameWithoutExtension(file))];
+    private static string GetReleasedPath(string name) => Path.Combine(Baseline, $"{name}.dll");
+
+    // The tests do not reference the ASP.NET package, so it is not in their folder.
+    private static string GetCurrentPath(string name) => name == AspNetCore
+        ? ExecutablesUnderTest.GetProjectOutput("AspNetCore", $"{name}.dll")
+        : Path.Combine(AppContext.BaseDirectory, $"{name}.dll");
+
+    private static DefaultAssemblyResolver CreateResolver()
+    {
+        var resolver = new DefaultAssemblyResolver();
+        foreach (var folder in new[] { AppContext.BaseDirectory, Runtime, WebRuntime }) resolver.AddSearchDirectory(folder);
+        return resolver;
+    }
+
+    private static void CopyWithoutRetiredForwards(string name, string target)
+    {
+        if (!ReleaseBaseline.ListRetired("type-forwards").Contains(name))
+        {
+            File.Copy(GetReleasedPath(name), target);
+            return;
+        }
+
+        using var resolver = CreateResolver();
+        using var module = ModuleDefinition.ReadModule(GetReleasedPath(name), new ReaderParameters { AssemblyResolver = resolver });
+        module.ExportedTypes.Clear();
+        module.Write(target);
+    }
 
     // Each default is listed with the parameters that precede it, so that a longer overload may take over the defaults of a shorter one.
-    private static List<string> ListDefaults(string folder, List<string> assemblies) => [.. assemblies.SelectMany(name =>
+    private static List<string> ListDefaults(string assembly)
     {
-        using var module = ModuleDefinition.ReadModule(Path.Combine(folder, $"{name}.dll"));
+        using var module = ModuleDefinition.ReadModule(assembly);
         return (
             from method in module.GetTypes().Where(IsVisible).SelectMany(type => type.Methods)
             where IsVisible(method.Attributes)
@@ -88,7 +112,7 @@ public sealed class SurfaceTests
             where parameter.IsOptional
             let leading = string.Join(", ", method.Parameters.Take(parameter.Index + 1).Select(each => each.Name))
             select $"{method.DeclaringType.FullName}.{method.Name}({leading} = {parameter.Constant ?? "default"})").ToList();
-    })];
+    }
 
     // Returns the members of the old type that the current type lacks, and the abstract methods that subclasses must newly implement.
     private static IEnumerable<string> FindBreakingChanges(TypeDefinition before, TypeDefinition? now)

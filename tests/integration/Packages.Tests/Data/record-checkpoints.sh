@@ -28,6 +28,8 @@ await() {
     done
 }
 
+has_switched() { mbr quorum status --json | grep -E '"quorate":true.*"rules_await":\[\]'; }
+
 mkdir -m 700 etc-n1 etc-n2 etc-n3
 cat >etc-n1/membership.yaml <<'END'
 cluster: checkpoints
@@ -50,6 +52,7 @@ for node in n1 n2 n3; do
         >"$node.log" 2>&1 &
     pids+=($!)
 done
+await has_switched
 await mbr checkpoint put cursor first --token 7
 mapfile -t keepers < <(pgrep -P "${pids[0]},${pids[1]},${pids[2]}")
 printf '\0\377\n' | mbr checkpoint put binary -

@@ -35,6 +35,7 @@ await() {
 }
 
 has_all_votes() { mbr quorum status --json | grep -F '"votes":3'; }
+has_switched() { mbr quorum status --json | grep -E '"quorate":true.*"rules_await":\[\]'; }
 copy_is() { mbr resource show "disk@$1" --json | grep -F "\"sync_state\":\"$2\""; }
 
 mkdir -m 700 etc-n1 etc-n2 etc-witness
@@ -69,6 +70,7 @@ for node in n1 n2; do
     pids[$node]=$!
 done
 await has_all_votes
+await has_switched
 mapfile -t keepers < <(pgrep -P "${pids[n1]},${pids[n2]}")
 
 mbr resource add disk drbd resource=r0 'copies=[n1, n2]' prefer=n2 --yes --wait 0

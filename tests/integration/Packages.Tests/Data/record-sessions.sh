@@ -27,6 +27,8 @@ await() {
     done
 }
 
+has_switched() { mbr quorum status --json | grep -E '"quorate":true.*"rules_await":\[\]'; }
+
 # The page server makes a certificate of its own.
 request() { curl --silent --show-error --fail --insecure --noproxy '*' "https://127.41.2.1:15443$1" "${@:2}"; }
 log_in() { request /login --data '' --header "X-Membership-Secret: $(mbr page login --role "$1" --json | jq -r '.url[-64:]')"; }
@@ -49,6 +51,7 @@ for node in n1 n2; do
         >"$node.log" 2>&1 &
     pids+=($!)
 done
+await has_switched
 await mbr lock run report --wait 30s -- true
 mapfile -t keepers < <(pgrep -P "${pids[0]},${pids[1]}")
 

@@ -33,7 +33,7 @@ await() {
 runs_on() { mbr resource show "$1" --json | grep -E "\"state\":\"running\",\"owner\":\"$2\""; }
 is_member() { mbr status --json | grep -F '"members":[1,2,3]'; }
 has_fencing_outcome() { mbr fence history --json | grep -E '"outcome":"[^"]'; }
-offers() { mbr --help | grep -E "^ +$1 " >/dev/null; }
+has_switched() { mbr quorum status --json | grep -E '"quorate":true.*"rules_await":\[\]'; }
 
 cat >agent <<'END'
 #!/bin/sh
@@ -49,9 +49,8 @@ chmod +x agent
 {
     printf 'cluster: earlier\nkey_file: cluster.key\ntiming: wan\nnodes:\n'
     for id in 1 2 3; do
-        fence=''
-        if offers fence; then fence=", fence: { agent: @FOLDER@/agent, cuts: power, plug: n$id }"; fi
-        echo "  - { name: n$id, id: $id, links: [\"127.41.0.$id:15405\"]$fence }"
+        fence="{ agent: @FOLDER@/agent, cuts: power, plug: n$id }"
+        echo "  - { name: n$id, id: $id, links: [\"127.41.0.$id:15405\"], fence: $fence }"
     done
     cat <<'END'
 resources:
@@ -67,6 +66,7 @@ mbr key generate --out cluster.key
 
 for node in n1 n2 n3; do start "$node"; done
 await is_member
+await has_switched
 await runs_on db '[^"]+'
 mbr resource move db n3 --wait 30s
 mbr resource move moved n2 --wait 30s
@@ -74,19 +74,17 @@ mbr resource stop stopped --wait 30s
 mbr resource stop held --wait 30s
 mbr resource hold held
 mbr quorum set-votes n1 2
-if offers fence; then
-    kill -KILL "${pids[n3]}"
-    await runs_on db n1
-    await has_fencing_outcome
-    start n3
-    await is_member
-fi
+kill -KILL "${pids[n3]}"
+await runs_on db n1
+await has_fencing_outcome
+start n3
+await is_member
 mbr node standby n3 --wait 30s
 await runs_on db n1
-if offers problem; then mbr problem hide resource-stopped:stopped; fi
+mbr problem hide resource-stopped:stopped
 await mbr lock run report --wait 30s -- true
 mbr lock run report --wait 30s -- printenv MBR_LOCK_TOKEN >token
-if offers record; then mbr record decisions.jsonl; fi
+mbr record decisions.jsonl
 
 kill "${pids[@]}"
 wait

@@ -12,12 +12,14 @@ public sealed class EarlierCheckpointTests
 {
     private static readonly string[] Nodes = ["n1", "n2", "n3"];
 
+    // Under protocol version 7, the daemon has vouched for the exit of the replica, so that it is no longer listed.
     [Theory]
-    [InlineData("e68b6136")]
-    public async Task Checkpoints_of_a_release_keep_their_values_versions_and_tokens(string release)
+    [InlineData("e68b6136", "checkpoints", 1)]
+    [InlineData("96492a37", "checkpoints", 0)]
+    [InlineData("96492a37", "checkpoints-at-6", 1)]
+    public async Task Checkpoints_of_a_release_keep_their_values_versions_and_tokens(string release, string archive, int listedReplicas)
     {
-        await using var cluster = new UpgradedCluster(release, "checkpoints");
-        var history = cluster.ReadArchivedJsonLines("n1/history");
+        await using var cluster = new UpgradedCluster(release, archive);
         await cluster.PrepareAsync();
 
         // Only the disk of n2 has the last writes.
@@ -30,17 +32,19 @@ public sealed class EarlierCheckpointTests
         Assert.Equal(Describe(ReadRecorded(cluster), keys), Describe(table, keys));
         Assert.NotEqual(0, cluster.RunMbr("checkpoint put cursor stale --token 7").Code);
         cluster.RunMbrOrFail("checkpoint put cursor third --token 8");
-        var replica = Assert.Single(cluster.QueryMbrJson("state show work").GetProperty("replicas").EnumerateArray());
-        Assert.Equal((true, false), (replica.GetProperty("listed").GetBoolean(), replica.GetProperty("connected").GetBoolean()));
+        var replicas = JsonLists.Describe(cluster.QueryMbrJson("state show work"), "replicas", ["listed", "connected"]);
+        Assert.Equal(Enumerable.Repeat("True False", listedReplicas), replicas);
         cluster.AssertFencingTokenIncreases();
-        cluster.AssertListed(history, "history --all --last 10000", "kind");
+        cluster.AssertHistoriesAreListed();
     }
 
     [Theory]
-    [InlineData("e68b6136")]
-    public async Task Backup_of_a_release_rebuilds_the_cluster_with_its_files_and_checkpoints(string release)
+    [InlineData("e68b6136", "checkpoints")]
+    [InlineData("96492a37", "checkpoints")]
+    [InlineData("96492a37", "checkpoints-at-6")]
+    public async Task Backup_of_a_release_rebuilds_the_cluster_with_its_files_and_checkpoints(string release, string archive)
     {
-        await using var cluster = new UpgradedCluster(release, "checkpoints");
+        await using var cluster = new UpgradedCluster(release, archive);
         await cluster.PrepareAsync();
 
         foreach (var node in Nodes)
@@ -71,6 +75,5 @@ public sealed class EarlierCheckpointTests
     private static Task<JsonElement> WaitForCheckpointsAsync(UpgradedCluster cluster, string node) =>
         cluster.WaitForJsonAsync("the checkpoints", "checkpoint list", static list => list.TryGetProperty("checkpoints", out _), node);
 
-    private static List<string> Describe(JsonElement list, string[] keys) =>
-        [.. list.GetProperty("checkpoints").EnumerateArray().Select(each => string.Join(' ', keys.Select(each.GetProperty)))];
+    private static List<string> Describe(JsonElement table, string[] keys) => JsonLists.Describe(table, "checkpoints", keys);
 }

@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.RegularExpressions;
+using Membership.Quorum;
 using Xunit;
 
 namespace Membership.Packages.Tests.Surface;
@@ -33,17 +34,61 @@ public sealed partial class EarlierClusterTests
     [InlineData("f49aff1")]
     [InlineData("4b542a6b")]
     [InlineData("e68b6136")]
+    [InlineData("96492a37")]
     public async Task State_directories_of_a_release_load_and_json_keys_and_metrics_stay_compatible(string release)
     {
         await using var cluster = new UpgradedCluster(release, "cluster");
-        var history = cluster.ReadArchivedJsonLines("n1/history");
         var fencing = cluster.ReadArchivedJsonLines("n1/fencing-history");
 
         await StartAsync(cluster);
 
         AssertOperatorCommandsAndTokensSurvive(cluster);
-        cluster.AssertListed(history, "history --all --last 10000", "kind");
-        cluster.AssertListed(fencing, "fence history", "machine", "by", "era", "place");
+        cluster.AssertHistoriesAreListed();
+        cluster.AssertListed("n1", fencing, "fence history", "machine", "by", "era", "place");
+        if (release == ReleaseBaseline.Releases[^1]) await AssertJsonKeysAndMetricsAreKeptAsync(cluster, release);
+    }
+
+    // Node n3 has missed the last commands, and its state directory is still that of the release before (see Data/record-absent-voter.sh).
+    [Theory]
+    [InlineData("cluster-at-5")]
+    [InlineData("cluster-at-6")]
+    public async Task State_directories_that_an_absent_voter_kept_at_an_earlier_protocol_version_load_without_losing_state(string archive)
+    {
+        await using var cluster = new UpgradedCluster("96492a37", archive);
+
+        await StartTwoNodesAsync(cluster);
+
+        await AssertRecordedStateAsync(cluster, "n1", ProtocolVersions.Oldest);
+
+        cluster.StartNode("n3", "membership.yaml");
+
+        await AssertRecordedStateAsync(cluster, "n3", ProtocolVersions.Newest);
+        cluster.AssertHistoriesAreListed();
+    }
+
+    private static async Task AssertRecordedStateAsync(UpgradedCluster cluster, string node, uint version)
+    {
+        var quorum = await cluster.WaitForJsonAsync(
+            $"quorum under protocol version {version}", "quorum status",
+            status => status.TryGetProperty("rules", out var rules) && rules.GetUInt32() == version
+                && status.GetProperty("quorate").GetBoolean(),
+            node);
+        cluster.AssertFencingTokenIncreases();
+        var table = await cluster.WaitForJsonAsync(
+            "the resources run", "resource list", list => CountRunning(list) == CountRunning(ReadRecorded("resources.json")), node);
+
+        AssertSame("quorum.json", quorum, "members", "name", "votes");
+        AssertSame("resources.json", table, "resources", "name", "stopped", "held", "moved_to");
+        AssertSame("resources.json", table, "nodes", "name", "standby");
+
+        JsonElement ReadRecorded(string file) => JsonElement.Parse(cluster.ReadArchivedFile(file));
+
+        void AssertSame(string file, JsonElement current, string list, params string[] keys) =>
+            Assert.Equal(JsonLists.Describe(ReadRecorded(file), list, keys), JsonLists.Describe(current, list, keys));
+    }
+
+    private static async Task AssertJsonKeysAndMetricsAreKeptAsync(UpgradedCluster cluster, string release)
+    {
         var outputs = Commands.Select(command => $"{command} --json --timeout 30s")
             .SelectMany(command => JsonPaths.FromResult($"mbr {command}", cluster.RunMbr(command)));
         ReleaseBaseline.AssertNothingRemovedFrom(release, "cluster-outputs", outputs.Where(IsIndependentOfTiming));
@@ -55,6 +100,14 @@ public sealed partial class EarlierClusterTests
 
     private static async Task StartAsync(UpgradedCluster cluster)
     {
+        await StartTwoNodesAsync(cluster);
+        cluster.StartNode("n3", "membership.yaml");
+        await cluster.WaitForJsonAsync(
+            "three members that run their resources", "status", status => HasMembers(status, 3) && CountRunning(status) == 3);
+    }
+
+    private static async Task StartTwoNodesAsync(UpgradedCluster cluster)
+    {
         await cluster.PrepareAsync();
         await File.WriteAllTextAsync(
             Path.Combine(cluster.Folder, "membership.yaml"),
@@ -64,10 +117,10 @@ public sealed partial class EarlierClusterTests
         cluster.StartNode("n1", "membership.yaml", "--page", MetricsEndpoint);
         cluster.StartNode("n2", "membership.yaml");
         await cluster.WaitForJsonAsync("two members", "status", status => HasMembers(status, 2));
-        cluster.StartNode("n3", "membership.yaml");
-        await cluster.WaitForJsonAsync("three members that run their resources", "status", status => HasMembers(status, 3)
-            && status.GetProperty("resources").EnumerateArray().Count(each => each.GetProperty("state").ValueEquals("running")) == 3);
     }
+
+    private static int CountRunning(JsonElement table) =>
+        table.GetProperty("resources").EnumerateArray().Count(each => each.GetProperty("state").ValueEquals("running"));
 
     private static bool HasMembers(JsonElement status, int count) =>
         status.GetProperty("view") is { ValueKind: JsonValueKind.Object } view && view.GetProperty("members").GetArrayLength() == count;

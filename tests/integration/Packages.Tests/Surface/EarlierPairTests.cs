@@ -22,11 +22,13 @@ public sealed partial class EarlierPairTests
     [PythonFact]
     public Task Witness_grant_configuration_versions_and_in_sync_record_of_release_e68b6136_survive() => TestUpgradeAsync("e68b6136");
 
+    [PythonFact]
+    public Task Witness_grant_configuration_versions_and_in_sync_record_of_release_96492a37_survive() => TestUpgradeAsync("96492a37");
+
     // These checks share one test because starting the cluster takes most of the time.
     private static async Task TestUpgradeAsync(string release)
     {
         await using var cluster = new UpgradedCluster(release, "pair");
-        var history = cluster.ReadArchivedJsonLines("n1/history");
         var latestFile = cluster.ReadArchivedFile("etc-n1/membership.yaml");
         var earlierFile = cluster.ReadArchivedFile("etc-n2/membership.yaml");
         Assert.NotEqual(earlierFile, latestFile);
@@ -47,7 +49,7 @@ public sealed partial class EarlierPairTests
         await AssertOnlyTheInSyncCopyIsPromotedAsync(cluster);
         await AssertConfigurationVersionsSurviveAsync(cluster, earlierFile, latestFile);
         cluster.AssertFencingTokenIncreases();
-        cluster.AssertListed(history, "history --all --last 10000", "kind");
+        cluster.AssertHistoriesAreListed();
     }
 
     private static async Task PrepareAsync(UpgradedCluster cluster)

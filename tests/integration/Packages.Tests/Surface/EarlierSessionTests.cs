@@ -29,10 +29,10 @@ public sealed class EarlierSessionTests
     [Theory]
     [InlineData("4b542a6b")]
     [InlineData("e68b6136")]
+    [InlineData("96492a37")]
     public async Task Chosen_lease_page_sessions_and_rotated_key_of_a_release_survive(string release)
     {
         await using var cluster = new UpgradedCluster(release, "sessions");
-        var history = cluster.ReadArchivedJsonLines("n1/history");
         var keys = ReadKeys(cluster, "n1");
         await cluster.PrepareAsync();
 
@@ -48,7 +48,7 @@ public sealed class EarlierSessionTests
         await AssertLeaseProtectsItsLockAsync(cluster, new LockService.LockServiceClient(channel));
         await AssertOnlyTheOpenSessionIsValidAsync(cluster, new LoginService.LoginServiceClient(channel));
         AssertKeyRotationContinues(cluster, keys);
-        cluster.AssertListed(history, "history --all --last 10000", "kind");
+        cluster.AssertHistoriesAreListed();
     }
 
     // A session lasts a week at most. ProtoTests pins the message, so rewriting the file cannot hide a change of its format.

@@ -12,8 +12,7 @@ public sealed class JsonKeyTests
     {
         var current = JsonDocumentRecords.Describe(ProgramsUnderTest.LoadAssembly("mbr", "mbr"));
 
-        ReleaseBaseline.AssertNothingRemoved(
-            "json-documents", current, (released, documents) => FindUnmatched([.. released.SelectMany(Interpret)], documents));
+        ReleaseBaseline.AssertNothingRemoved("json-documents", current, FindUnmatched);
     }
 
     [Fact]
@@ -22,15 +21,6 @@ public sealed class JsonKeyTests
     [Fact]
     public void A_renamed_key_is_not_hidden_by_another_document_that_has_it() =>
         Assert.Single(FindUnmatched([".a .b", ".a .b .c"], [".a .renamed", ".a .b .c"]));
-
-    // The baselines up to f49aff1 were extracted from compiled code, which left two traces. Lines with ":propertyname" describe the
-    // messages of a join, which mbr does not print. A top-level "*" is the key "added" or "removed" of mbr node add and remove.
-    private static IEnumerable<string> Interpret(string released)
-    {
-        if (released.Contains(":propertyname", StringComparison.Ordinal)) yield break;
-        yield return string.Join(' ', released.Split(' ').SelectMany<string, string>(path =>
-            path is ['.', '*', .. var rest] ? [$".added{rest}", $".removed{rest}"] : [path]));
-    }
 
     // Each released document needs its own current document that contains all its paths. This is a bipartite matching, solved with
     // augmenting paths.

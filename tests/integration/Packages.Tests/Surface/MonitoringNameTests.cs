@@ -28,7 +28,8 @@ public sealed partial class MonitoringNameTests
         "problem-ids",
         ProgramsUnderTest.ReadAllAssemblyIl("membershipd").SelectMany(Methods)
             .Select(method => Constants(method.Body.Instructions).ToList())
-            .Where(constants => constants.Contains("no-quorum") && constants.Contains("ring-stalled")).SelectMany(constants => constants));
+            .Where(constants => constants.Contains("no-quorum") && constants.Contains("ring-stalled")).SelectMany(constants => constants)
+            .Where(constant => ProblemIdRegex().IsMatch(constant)));
 
     [Fact]
     public void Environment_variables_keep_their_names() => ReleaseBaseline.AssertNothingRemoved(
@@ -92,6 +93,9 @@ public sealed partial class MonitoringNameTests
 
     [GeneratedRegex(@"^(\{[a-z_]+\}|By|[a-z][a-z0-9_.-]*)$")]
     private static partial Regex NameRegex();
+
+    [GeneratedRegex("^[a-z]+(-[a-z]+)*$")]
+    private static partial Regex ProblemIdRegex();
 
     [GeneratedRegex("^(MBR|MEMBERSHIP)_[A-Z_]+$")]
     private static partial Regex VariableRegex();

@@ -56,6 +56,9 @@ public sealed class OfflineCommandTests : IDisposable
     [Fact]
     public void Keys_that_release_e68b6136_added_keep_their_digests_and_JSON_output() => AssertAddedKeysAreKept("e68b6136", "services");
 
+    [Fact]
+    public void Keys_that_release_96492a37_added_keep_their_digests_and_JSON_output() => AssertAddedKeysAreKept("96492a37", "services");
+
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     /// <summary>Checks the configuration files with the keys, keyword values and resource types that a release added.</summary>

@@ -6,11 +6,9 @@ namespace Membership.Packages.Tests.Surface;
 public sealed class ReplayFileTests
 {
     [Theory]
-    [InlineData("4b542a6b", "cluster")]
-    [InlineData("4b542a6b", "pair")]
-    [InlineData("e68b6136", "cluster")]
-    [InlineData("e68b6136", "pair")]
-    [InlineData("e68b6136", "checkpoints")]
+    [InlineData("96492a37", "cluster")]
+    [InlineData("96492a37", "pair")]
+    [InlineData("96492a37", "checkpoints")]
     public async Task Replay_file_of_a_release_reproduces_the_same_decisions(string release, string archive)
     {
         await using var cluster = new UpgradedCluster(release, archive);
@@ -25,6 +23,7 @@ public sealed class ReplayFileTests
     [Theory]
     [InlineData("4b542a6b")]
     [InlineData("e68b6136")]
+    [InlineData("96492a37")]
     public async Task Replay_file_of_a_release_without_resources_replays_completely(string release)
     {
         await using var cluster = new UpgradedCluster(release, "sessions");
@@ -34,17 +33,25 @@ public sealed class ReplayFileTests
         Assert.DoesNotContain("Skipped", output, StringComparison.Ordinal);
     }
 
-    // The current programs cannot recompute resource decisions of protocol versions below 5.
+    // The current programs cannot recompute resource decisions of protocol versions below 7.
     [Theory]
     [InlineData("cafea3b", "cluster", 3)]
     [InlineData("f49aff1", "cluster", 3)]
     [InlineData("f49aff1", "pair", 2)]
-    public async Task Replay_file_of_an_older_build_opens_and_its_skipped_views_are_reported(string release, string archive, int views)
+    [InlineData("4b542a6b", "cluster", 3)]
+    [InlineData("4b542a6b", "pair", 2)]
+    [InlineData("e68b6136", "cluster", 3)]
+    [InlineData("e68b6136", "pair", 2)]
+    [InlineData("e68b6136", "checkpoints", 2)]
+    [InlineData("96492a37", "cluster-at-5", 1)]
+    [InlineData("96492a37", "cluster-at-6", 1)]
+    [InlineData("96492a37", "checkpoints-at-6", 1)]
+    public async Task Replay_file_of_an_earlier_protocol_version_opens_and_reports_skipped_views(string release, string archive, int views)
     {
         await using var cluster = new UpgradedCluster(release, archive);
 
         var output = ProgramsUnderTest.RunAndGetOutput(cluster.Folder, "mbr replay decisions.jsonl");
 
-        Assert.Contains($"Skipped the resource decisions of {views} views", output, StringComparison.Ordinal);
+        Assert.Contains($"Skipped the resource decisions of {views} view", output, StringComparison.Ordinal);
     }
 }

@@ -14,20 +14,25 @@ internal sealed class UpgradedCluster : IAsyncDisposable
 {
     private const int SignalInterrupt = 2;
 
-    private readonly string _archive;
+    private readonly string _addresses;
+    private readonly Dictionary<string, List<JsonElement>> _histories;
     private readonly List<DaemonProcess> _daemons = [];
     private readonly Socket _reservation = new(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
 
     /// <summary>Unpacks an archive of a release without starting any daemon.</summary>
-    /// <param name="archive">The file name without its extensions. Archives of the same name use the same addresses.</param>
+    /// <param name="archive">
+    /// The file name without its extensions. Archives whose names begin with the same word use the same addresses.
+    /// </param>
     public UpgradedCluster(string release, string archive)
     {
-        _archive = archive;
+        _addresses = archive.Split('-')[0];
         using var stream =
             new GZipStream(File.OpenRead(ProgramsUnderTest.GetDataPath($"{release}/{archive}.tar.gz")), CompressionMode.Decompress);
         TarFile.ExtractToDirectory(stream, Folder, overwriteFiles: false);
         foreach (var directory in Directory.GetDirectories(Folder, "*", SearchOption.AllDirectories))
             File.SetUnixFileMode(directory, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
+        _histories = Directory.GetFiles(Folder, "history", SearchOption.AllDirectories)
+            .ToDictionary(file => Path.GetRelativePath(Folder, file).Split('/')[0], ReadArchivedJsonLines);
     }
 
     public string Folder { get; } = Directory.CreateTempSubdirectory("membership-earlier-").FullName;
@@ -96,11 +101,20 @@ internal sealed class UpgradedCluster : IAsyncDisposable
             ulong.Parse(token, CultureInfo.InvariantCulture) > ulong.Parse(ReadArchivedFile("token"), CultureInfo.InvariantCulture));
     }
 
-    /// <summary>Asserts that the output of a command lists each recorded event, with its time and the given keys.</summary>
-    public void AssertListed(List<JsonElement> recorded, string command, params string[] keys)
+    /// <summary>Asserts that each node lists all events of its archived history.</summary>
+    public void AssertHistoriesAreListed()
     {
+        Assert.NotEmpty(_histories);
+        foreach (var (node, events) in _histories) AssertListed(node, events, "history --all --last 10000", "kind");
+    }
+
+    /// <summary>Asserts that the output of a command on a node lists each recorded event, with its time and the given keys.</summary>
+    public void AssertListed(string node, List<JsonElement> recorded, string command, params string[] keys)
+    {
+        var listed = QueryMbrJson(command, node).GetProperty("events").EnumerateArray();
+
         Assert.NotEmpty(recorded);
-        Assert.Empty(recorded.Select(Identity).Except(QueryMbrJson(command).GetProperty("events").EnumerateArray().Select(Identity)));
+        Assert.Empty(recorded.Select(Identity).Except(listed.Select(Identity)));
 
         string Identity(JsonElement historyEvent) =>
             $"{historyEvent.GetProperty("at").GetDateTimeOffset().ToUnixTimeMilliseconds()} "
@@ -164,7 +178,7 @@ internal sealed class UpgradedCluster : IAsyncDisposable
     {
         try
         {
-            _reservation.Bind(new UnixDomainSocketEndPoint($"\0membership-earlier-{_archive}"));
+            _reservation.Bind(new UnixDomainSocketEndPoint($"\0membership-earlier-{_addresses}"));
             return true;
         }
         catch (SocketException taken) when (taken.SocketErrorCode == SocketError.AddressAlreadyInUse)
