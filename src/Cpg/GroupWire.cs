@@ -35,7 +35,7 @@ internal enum GroupMessageKind : byte
     /// </summary>
     Describe = 5,
 
-    /// <summary>From protocol version 6 on: slot, a W3C traceparent of 55 ASCII bytes, payload.</summary>
+    /// <summary>Slot, a W3C traceparent of 55 ASCII bytes, payload.</summary>
     TracedMessage = 6,
 
     /// <summary>From protocol version 7 on: a <see cref="Message"/> that all members answer at once.</summary>

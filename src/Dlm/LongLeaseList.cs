@@ -35,7 +35,7 @@ internal sealed record LongLeaseList(LogPosition Position, IReadOnlyList<LongLea
 {
     public static readonly LongLeaseList Empty = new(default, []);
 
-    /// <summary>Serializes the list. Without chosen leases, the bytes are those of protocol version 4.</summary>
+    /// <summary>Serializes the list. The chosen leases are appended only if there are any.</summary>
     public byte[] ToBytes()
     {
         var writer = new StateWriter();

@@ -18,7 +18,7 @@ public static class RingServiceId
     /// <summary>Requests that a member's daemon exit. See <see cref="Expulsion"/>.</summary>
     public const byte Expulsions = 4;
 
-    /// <summary>Requests that the daemons of all members stop in order, from protocol version 6 on. The payload is ignored.</summary>
+    /// <summary>Requests that the daemons of all members stop in order. The payload is ignored.</summary>
     public const byte ClusterStop = 5;
 
     /// <summary>Messages between the members' hosts that change no replicated state.</summary>

@@ -97,9 +97,7 @@ public sealed class ResourceClient : IResourceClient
     /// Starts an exclusive resource without waiting for some nodes to be probed for a running copy. The caller confirms that neither the
     /// resource nor any resource that runs with it is running on those nodes. If one is, it will run twice (split brain).
     /// </summary>
-    /// <remarks>
-    /// Needs the admin role. Fails with <see cref="MembershipReason.NotPossibleNow"/> until every node supports protocol version 4.
-    /// </remarks>
+    /// <remarks>Needs the admin role.</remarks>
     /// <param name="name">The name of the resource.</param>
     /// <param name="nodes">The ids of the nodes whose probe to skip; see <see cref="ResourceStatus.AwaitedProbes"/>.</param>
     /// <param name="cancellationToken">Cancels the wait. Some of the probes may have been skipped by then.</param>
@@ -120,8 +118,7 @@ public sealed class ResourceClient : IResourceClient
     /// it may run twice (split brain).
     /// </summary>
     /// <remarks>
-    /// Needs the admin role. Fails with <see cref="MembershipReason.NotPossibleNow"/> if nothing is in doubt, if the node is not a member,
-    /// or until every node supports protocol version 5.
+    /// Needs the admin role. Fails with <see cref="MembershipReason.NotPossibleNow"/> if nothing is in doubt or the node is not a member.
     /// </remarks>
     /// <param name="name">The name of the resource. The name of a clone selects its copy on the node.</param>
     /// <param name="node">The id of the node.</param>

@@ -156,7 +156,7 @@ public abstract record DistributionMessage
         writer.WriteBlob(answer.Inventory.PublicKey);
     }
 
-    /// <summary>The failed checks have no count, so that findings without any have the format of protocol version 6.</summary>
+    /// <summary>The failed checks have no count, and extend to the end of the message.</summary>
     private static BundleFindings ReadFindings(ref StateReader reader)
     {
         var findings = new BundleFindings(ReadNotReady(ref reader), reader.ReadBoolean());

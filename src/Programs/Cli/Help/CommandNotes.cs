@@ -72,7 +72,7 @@ internal static class CommandNotes
         ("record", "The recording covers the current view and earlier views, up to 2 MiB."),
         ("config import", "With `--strict`, a failure exits with 65. An import that converts nothing always fails."),
         ("key generate", "The file gets mode 0600."),
-        ("replay", "`membershipd --replay` does the same. Resource decisions of views that began below protocol version 5 are skipped."),
+        ("replay", "`membershipd --replay` does the same. Resource decisions of views that began below protocol version 7 are skipped."),
     ];
 
     /// <summary>Returns the paragraphs for a command such as <c>node add</c>.</summary>

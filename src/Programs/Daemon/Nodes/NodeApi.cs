@@ -77,7 +77,7 @@ internal sealed class NodeApi(
         var expulsion = new Expulsion(target, request.Reason);
         return await host.InvokeAsync(loop => loop.Node.Expel(loop.Now, expulsion, loop), context.CancellationToken).WithStoppedAsRpcError()
             ? new Proto.ExpelResponse()
-            : throw Refuse("PROTOCOL_TOO_OLD", "the cluster uses an older protocol version. Upgrade and start all nodes first.");
+            : throw Refuse("PROTOCOL_TOO_OLD", "a member lacks the cluster's protocol version. Upgrade it first.");
 
         RpcException Refuse(string code, string cause) => RichError
             .Of(StatusCode.FailedPrecondition, code, $"{configuration.GetDisplayName(node)} cannot be expelled, because {cause}")
