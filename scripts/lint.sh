@@ -108,11 +108,16 @@ run_shellcheck() { "$program" --external-sources --source-path=SCRIPTDIR -- "$@"
 
 run_ruff() { "$program" check --quiet --no-cache --config "$settings/ruff.toml" -- "$@"; }
 
-# One folder and extension at a time: other files may have the same module name.
+# One folder at a time: scripts in different folders may have the same module name. A module with a stub is checked alone, because
+# it would hide the stub from the others. So is a script without an extension, which has no module name.
 run_mypy() {
     local file group files code=0
     local -A groups=()
-    for file; do groups[$(dirname "$file")/${file##*.py}]+=$file$'\n'; done
+    for file; do
+        group=$file
+        [[ ! $file =~ \.pyi?$ || -e ${file}i ]] || group=$(dirname "$file")
+        groups[$group]+=$file$'\n'
+    done
     for group in "${groups[@]}"; do
         mapfile -t files <<<"${group%$'\n'}"
         MYPYPATH=$(dirname "${files[0]}") "$program" --config-file "$settings/mypy.ini" --cache-dir "$tools/mypy-cache" "${files[@]}" ||
