@@ -15,7 +15,7 @@ run_gate() {
     export DOTNET_TC_CallCountThreshold=0x400    # most code of the tests runs too briefly to be worth optimizing
     case $* in
         '')
-            run_side_by_side build 'mutants scripts' traces
+            time_limit=900 run_side_by_side build 'mutants scripts' traces
             left_out="analyzers, linters and long searches (./test.sh all), $left_out"
             ;;
         all) run_side_by_side analyzers 'format lint mutants scripts' 'explore search' ;;    # explore replays the traces too

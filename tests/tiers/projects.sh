@@ -3,6 +3,7 @@
 # Runs xunit projects. Every project in tests/*/* with <IsTestProject>true</IsTestProject> is found automatically.
 
 hang_limit=6min    # a project that finishes no test for this long is stopped and has failed
+time_limit=''      # seconds for a whole project, instead of the hang limit, which names the test but slows down each one
 projects_at_once=1
 narrow_filter=''   # a function that is given a project, and prints a condition to add to its filter
 passes=''          # a folder with the tests of this part that have passed, and are not run again
@@ -48,9 +49,10 @@ run_project() {
         earlier=$(wc -l <"$memory")
         filter="($1)$(sort -u "$memory" | sed 's/^/\&FullyQualifiedName!=/' | tr -d '\n')"
     fi
+    local limit=(--blame-hang --blame-hang-timeout "$hang_limit" --blame-hang-dump-type mini)
+    [[ -z $time_limit ]] || limit=(-- "RunConfiguration.TestSessionTimeout=${time_limit}000")
     dotnet test "$(dirname "$2")/bin/Release/net10.0/$name.dll" --filter "$filter" --logger "trx;LogFileName=$trx" \
-        --logger 'console;verbosity=minimal' --results-directory "$results" --blame-hang --blame-hang-timeout "$hang_limit" \
-        --blame-hang-dump-type mini >"$results/$name.log" 2>&1
+        --logger 'console;verbosity=minimal' --results-directory "$results" "${limit[@]}" >"$results/$name.log" 2>&1
     code=$?
     read -ra times <"/proc/$BASHPID/stat"
     read -r total executed ok < <(sed -n 's/.*<Counters total="\([0-9]*\)" executed="\([0-9]*\)" passed="\([0-9]*\)".*/\1 \2 \3/p' "$trx")
