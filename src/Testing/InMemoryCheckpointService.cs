@@ -1,7 +1,6 @@
 using Grpc.Core;
 using Membership.Checkpoints;
 using Membership.Links;
-using Membership.Quorum;
 using Membership.Requests;
 
 namespace Membership.Testing;

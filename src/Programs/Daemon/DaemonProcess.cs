@@ -4,7 +4,6 @@ using System.Security.Cryptography;
 using Membership.Configuration;
 using Membership.Daemon.Access;
 using Membership.Daemon.Configuration;
-using Membership.Daemon.Configuration.Review;
 using Membership.Daemon.Groups;
 using Membership.Daemon.History;
 using Membership.Daemon.HostNames;

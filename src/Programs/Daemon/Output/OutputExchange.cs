@@ -4,7 +4,6 @@ using Membership.Daemon.Ring;
 using Membership.Daemon.Views;
 using Membership.KeeperContract;
 using Membership.Links;
-using Membership.Quorum;
 using Membership.V1;
 
 namespace Membership.Daemon.Output;

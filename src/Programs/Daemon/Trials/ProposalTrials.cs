@@ -5,7 +5,6 @@ using Membership.Distribution;
 using Membership.Failover;
 using Membership.KeeperContract;
 using Membership.Links;
-using Membership.Quorum;
 using Membership.Settings;
 
 namespace Membership.Daemon.Trials;
