@@ -370,7 +370,7 @@ public sealed record ProblemKind(string Name, IReadOnlyList<ProblemSeverity> Lev
         "Restart or move the resource, or put its node in standby before a reboot.");
 
     public static readonly ProblemKind KeeperVersion = Define("keeper-version", [Note],
-        "The keeper and the daemon on a node have different versions. A keeper older than release 0.3.0 is refused.",
+        "The keeper and the daemon on a node have different versions. A keeper that is too old is refused.",
         "Run `systemctl restart membership-keeper` on that node. Services keep running; under a refused keeper, until their lease ends.");
 
     public static readonly ProblemKind LinkDown = Define("link-down", [Warning],
@@ -434,7 +434,7 @@ public sealed record ProblemKind(string Name, IReadOnlyList<ProblemSeverity> Lev
     public static readonly ProblemKind Witness = Define("witness", [Warning],
         "the witness gives no vote",
         "The [witness](../recipes/two-node.md) does not respond to a node, or does not grant its votes to this partition. A witness "
-        + "older than release 0.3.0 is refused.",
+        + "that is too old is refused.",
         "Run `systemctl start membership-witness` on the witness host, or check the network path to it. Upgrade a refused witness.");
 
     public static readonly ProblemKind DiskFull = Define("disk-full", [Warning],

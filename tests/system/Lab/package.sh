@@ -7,7 +7,6 @@ checkout=$1 programs=$(realpath "$2") files=$3/files
 mkdir -p "$files"/{DEBIAN,etc/membership,usr/{bin,sbin,lib/membership}}
 for path in bin/mbr sbin/membershipd sbin/membership-keeper sbin/membership-page; do
     name=${path#*/}
-    [[ $name != membership-page || -d $programs/$name ]] || continue    # earlier releases lack it
     if [[ -e $programs/$name/$name.dll ]]; then
         cp -rL "$programs/$name" "$files/usr/lib/membership"
         ln -s "../lib/membership/$name/$name" "$files/usr/$path"
@@ -16,16 +15,11 @@ for path in bin/mbr sbin/membershipd sbin/membership-keeper sbin/membership-page
     fi
 done
 keeper=$checkout/src/Failover/Keeper
-[[ -d $keeper ]] || keeper=$checkout/src/Keeper    # releases up to 0.2.0
 install -t "$files/usr/lib/membership" "$keeper"/{Ocf/Shims/ocf-shim,Drbd/drbd-fence-peer}
 install -D -m 644 -t "$files/usr/lib/systemd/system" "$checkout"/packaging/systemd/membership*
-if [[ -e $checkout/packaging/systemd/sysusers.conf ]]; then
-    install -D -m 644 "$checkout/packaging/systemd/sysusers.conf" "$files/usr/lib/sysusers.d/membership.conf"
-fi
-if [[ -d $checkout/packaging/ansible ]]; then
-    mkdir -p "$files/usr/share/ansible"
-    cp -r "$checkout/packaging/ansible" "$files/usr/share/ansible/roles"
-fi
+install -D -m 644 "$checkout/packaging/systemd/sysusers.conf" "$files/usr/lib/sysusers.d/membership.conf"
+mkdir -p "$files/usr/share/ansible"
+cp -r "$checkout/packaging/ansible" "$files/usr/share/ansible/roles"
 install -t "$files/DEBIAN" "$checkout"/packaging/debian/{pre,post}*
 cat >"$files/DEBIAN/control" <<END
 Package: membership

@@ -136,7 +136,7 @@ internal static class LogEventCatalogue
             "other nodes cannot rely on this node's configured watchdog for self-fencing",
             "fix the cause in the log line"),
         new("5013", "error",
-            "the running keeper is older than release 0.3.0, and this daemon cannot use it",
+            "the running keeper is too old, and this daemon cannot use it",
             "`systemctl restart membership-keeper`, or without systemd send the keeper SIGTERM; resources keep running if that happens before their lease ends"),
         new("5014", "warning",
             "this node stopped, but could not tell the others within 5 s that it stopped cleanly",
