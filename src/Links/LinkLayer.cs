@@ -299,7 +299,7 @@ public sealed partial class LinkLayer : IDisposable
 /// <param name="Node">The peer's node id.</param>
 /// <param name="Incarnation">The peer's accepted incarnation, or the default value before the first handshake.</param>
 /// <param name="ProductVersion">
-/// The product version from the peer's last handshake, at most 32 printable characters. Empty until a handshake has completed or been
+/// The product version from the peer's last handshake, at most 24 printable characters. Empty until a handshake has completed or been
 /// rejected as incompatible.
 /// </param>
 /// <param name="State">The peer's reachability.</param>

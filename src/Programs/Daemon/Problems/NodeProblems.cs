@@ -36,6 +36,8 @@ internal static class NodeProblems
             Problem? problem = null;
             if (ring.AbsenceReasons[position] == "twins") problem = CreateDuplicateNodeProblem(nodes[position].Name);
             else if (wrongKeyNodes.Contains(nodes[position].Id)) problem = CreateWrongKeyProblem(facts, nodes[position].Name);
+            else if (ring.AbsenceReasons[position] == "configuration" && HasNoCommonWireVersion(ring, nodes[position].Id))
+                problem = CreateOtherReleaseProblem(nodes[position].Name);
             // Otherwise the disconnected pairs are reported instead.
             else if (standing == NodeMembershipState.HeldOut && connectivity.DisconnectedPairs.Count == 0)
                 problem = CreateNotAdmittedProblem(nodes[position].Name);
@@ -65,6 +67,14 @@ internal static class NodeProblems
                 .Where(peer => peer.TimeSinceKeyMismatch < WrongKeyWindow && peer.State is not (PeerState.Reachable or PeerState.OneWay))
                 .Select(static peer => peer.Node),
         ];
+
+    private static bool HasNoCommonWireVersion(RingSnapshot ring, NodeId node) =>
+        ring.Peers.Any(peer => peer.Node == node && peer is { WireVersion: 0, ProductVersion.Length: > 0 });
+
+    private static Problem CreateOtherReleaseProblem(string node) => new(
+        ProblemKind.NodeLost, node,
+        $"{node} is running but cannot join: its release has no wire version in common with this one. It may have quorum without this node.",
+        $"Stop the daemon on {node}, and install the release of the other nodes before it starts again. Do not override quorum meanwhile.");
 
     private static Problem CreateDuplicateNodeProblem(string node) => new(
         ProblemKind.DuplicateNodeId, node, $"Two hosts are alternately identifying themselves as {node}.",

@@ -34,6 +34,17 @@ public sealed class ProblemDetectorsTests
         Assert.Equal((id, text, command, ProblemLevel.Warning), (problem.Id, problem.Text, problem.SuggestedCommand, problem.Level));
     }
 
+    [Theory]
+    [InlineData(0, "install the release")]
+    [InlineData(2, "Copy the configuration file")]
+    public void Incompatible_node_needs_another_release_or_another_file(byte wireVersion, string advice)
+    {
+        var cluster = new ProblemFactsBuilder(3).MakeNodeUnreachable(3, "configuration");
+        cluster.ChangePeerStatus(3, peer => peer with { WireVersion = wireVersion });
+
+        Assert.Contains(advice, Assert.Single(cluster.DetectProblems()).NextStep, StringComparison.Ordinal);
+    }
+
     [Fact]
     public void Node_removed_while_in_standby_is_not_reported() =>
         Assert.Empty(
