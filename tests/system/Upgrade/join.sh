@@ -9,6 +9,7 @@ configure 3 lan '{ mode: majority }' 'exclusive: true, prefer: n2'
 start "$old" 1 2 3
 await "the old nodes run the resource" runs_on 1 'n.'
 for node in 1 2; do await "n$node uses protocol version $old_version" uses_version "$node" "$old_version"; done
+await "the old nodes create the checkpoints, which needs all of them" mbr 1 checkpoint put cursor first
 stop 1 2 3
 rm -rf "$lab/state3"
 start "$new" 1 2

@@ -66,7 +66,8 @@ internal sealed class RemedyCatalogue(
             RemedyKind.RepairServers => Do($"Repair a server of {name}", $"mbr balancer show {name}"),
             RemedyKind.RepairDisk =>
                 Do($"Repair the disk of the state directory on {(node.Length > 0 ? node : "this node")}", "dmesg --level err,warn", node),
-            RemedyKind.StartWitness => Do("Start membership-witness on its host, upgrade it if it is too old, or repair the network path to it"),
+            RemedyKind.StartWitness =>
+                Do("Start membership-witness on its host, upgrade it if it is too old, or repair the network path to it"),
             RemedyKind.BringBack when remedy.Absent.Any(Overridden.Contains) => With(
                 Do($"Reinstall {absent}", $"mbr cluster invite --node {node}"), "the old state directory has been deleted", SplitBrain),
             RemedyKind.BringBack => Do(

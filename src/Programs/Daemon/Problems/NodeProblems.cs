@@ -73,7 +73,7 @@ internal static class NodeProblems
 
     private static Problem CreateOtherReleaseProblem(string node) => new(
         ProblemKind.NodeLost, node,
-        $"{node} is running but cannot join: its release has no wire version in common with this one. It may have quorum without this node.",
+        $"{node} is running but cannot join: its release has no wire version in common with this one. It may have its own quorum.",
         $"Stop the daemon on {node}, and install the release of the other nodes before it starts again. Do not override quorum meanwhile.");
 
     private static Problem CreateDuplicateNodeProblem(string node) => new(
