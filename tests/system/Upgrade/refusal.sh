@@ -39,6 +39,8 @@ if [[ $order == old-first ]]; then
     await "the new node is accepted" has_votes 3 5
     assert "the resource was not restarted" test "$(wc -l <"$lab/starts")" = "$starts"
 else
+    # An exclusive resource that was last on n1 would wait for that node.
+    assert "the resource is on n2" mbr 1 resource move once n2 --wait 30s
     stop 1 2
     start "$new" 2 3
     await "the new nodes have quorum" has_votes 2 3
