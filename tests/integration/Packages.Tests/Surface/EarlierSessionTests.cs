@@ -69,21 +69,31 @@ public sealed class EarlierSessionTests
         Assert.Equal((1u, false), (before.UnlistedLeases, before.Clear));
         Assert.InRange(before.UnlistedMs, RecordedLeaseMilliseconds, 2 * RecordedLeaseMilliseconds);
 
-        // Locks can be restored once all ordinary leases have expired. The countdown of 1.2 times the chosen lease starts then.
-        await Eventually.HoldsAsync(
-            "the chosen lease starts to run out", ProgramsUnderTest.HangTimeout,
-            () => locks.ListLocks(new(), deadline: Deadline).UnlistedMs < 1.2 * RecordedLeaseMilliseconds);
-        using var call = locks.Hold(deadline: Deadline);
         var resume = new LockResume { Session = lease.GetProperty("name").GetString(), ChosenLease = true };
-        await call.RequestStream.WriteAsync(new() { Resume = resume });
-        await call.RequestStream.WriteAsync(new() { Hello = new() { LeaseMs = RecordedLeaseMilliseconds } });
-        await call.ResponseStream.ReadAllAsync().FirstAsync(response => response.Unlisted is not null);
+        await Eventually.HoldsAsync("the lock is restored", ProgramsUnderTest.HangTimeout, () => RestoreAsync(locks, resume, claim));
+    }
+
+    // Locks can be restored once all ordinary leases have expired. Until then the daemon aborts the call, and a client tries again.
+    private static async Task<bool> RestoreAsync(LockService.LockServiceClient locks, LockResume resume, LockClaim claim)
+    {
+        using var call = locks.Hold(deadline: Deadline);
+        try
+        {
+            await call.RequestStream.WriteAsync(new() { Resume = resume });
+            await call.RequestStream.WriteAsync(new() { Hello = new() { LeaseMs = RecordedLeaseMilliseconds } });
+            await call.ResponseStream.ReadAllAsync().FirstAsync(response => response.Unlisted is not null);
+        }
+        catch (RpcException tooEarly) when (tooEarly.StatusCode == StatusCode.Aborted)
+        {
+            return false;
+        }
+
         await call.RequestStream.WriteAsync(new() { Restore = new() { Locks = { claim } } });
         await call.ResponseStream.ReadAllAsync().FirstAsync(response => response.Resumed is not null);
-
         var after = await locks.ListLocksAsync(new(), deadline: Deadline);
         var holder = Assert.Single(Assert.Single(after.Locks).Holders);
         Assert.Equal((0u, claim.Token, RecordedLeaseMilliseconds), (after.UnlistedLeases, holder.Token, holder.LeaseMs));
+        return true;
     }
 
     private static async Task AssertOnlyTheOpenSessionIsValidAsync(UpgradedCluster cluster, LoginService.LoginServiceClient logins)
