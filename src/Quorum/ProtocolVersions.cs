@@ -4,7 +4,7 @@ namespace Membership.Quorum;
 /// <remarks>
 /// The public API calls the version <c>rules</c>. All members must make the same decisions from the same messages, also during a rolling
 /// upgrade. A change to a replicated decision or to a message therefore applies only from <see cref="Newest"/>, which all changes of this
-/// release share. Name each such gate in a class <c>ProtocolFeatures</c>. The next release deletes the gates and the old behavior.
+/// release share. <see cref="ProtocolFeatures"/> names each such gate. The next release deletes the gates and the old behavior.
 /// </remarks>
 public static class ProtocolVersions
 {

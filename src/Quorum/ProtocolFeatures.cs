@@ -1,0 +1,17 @@
+namespace Membership.Quorum;
+
+/// <summary>
+/// The protocol version of each feature that is newer than <see cref="ProtocolVersions.Oldest"/>. A feature is active when
+/// <c>version &gt;= ProtocolFeatures.Name</c>.
+/// </summary>
+public static class ProtocolFeatures
+{
+    /// <summary>The keepers prevent every start of an exclusive unit that the cluster has not allowed.</summary>
+    public const uint UnitGates = ProtocolVersions.V8;
+
+    /// <summary>A service is exclusive by default if the cluster can prove that each of its nodes is down.</summary>
+    public const uint ProtectedServices = ProtocolVersions.V8;
+
+    /// <summary>A node without <c>off_within</c> has a time that suffices for the usual fence agents.</summary>
+    public const uint SafeOffWithin = ProtocolVersions.V8;
+}
