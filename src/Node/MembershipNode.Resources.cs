@@ -175,6 +175,7 @@ public sealed partial class MembershipNode
                 IsExclusive = run.Exclusive,
                 IsOnHold = run.IsOnHold,
                 Policy = run.Policy ?? LeaseExpiryPolicy.Stop,
+                ExternalStopLimit = TimeSpan.FromMilliseconds(run.ExternalStopLimitMs),
             });
         OnKeeper(now, [.. held, .. heldByClients], effects);
         foreach (var run in inventory)

@@ -12,6 +12,12 @@ public static class ProtocolFeatures
     /// <summary>A service is exclusive by default if the cluster can prove that each of its nodes is down.</summary>
     public const uint ProtectedServices = ProtocolVersions.V8;
 
+    /// <summary>A lost grant of a workload that its keeper cannot kill lasts until the stop limit has passed.</summary>
+    public const uint StopLimitTerms = ProtocolVersions.V8;
+
+    /// <summary>An exclusive grant that the table had written off is superseded by any later one, even if that has ended too.</summary>
+    public const uint WrittenOffGrants = ProtocolVersions.V8;
+
     /// <summary>A node without <c>off_within</c> has a time that suffices for the usual fence agents.</summary>
     public const uint SafeOffWithin = ProtocolVersions.V8;
 }

@@ -7,24 +7,27 @@ using Membership.V1;
 namespace Membership.Changes;
 
 /// <summary>Checks and commits one change of the managed configuration.</summary>
-public sealed class ChangeWorkflow(ConfigurationClient client, ConfigurationChange change)
+public sealed class ChangeWorkflow(ConfigurationClient client, ConfigurationChange proposed)
 {
     /// <summary>How long the cluster may take to install a competing change, which may turn out to be this one.</summary>
     private static readonly TimeSpan CompetitorTimeout = TimeSpan.FromSeconds(45);
 
+    private ConfigurationChange _change = proposed;
+
     /// <summary>Has every member check the change, and predicts its consequences.</summary>
     public async Task<ChangePreview> PreviewAsync(CancellationToken cancellationToken)
     {
-        var dryRun = await ApplyAsync(isDryRun: true, cancellationToken);
-        var weakenings = Redundancy.ListWeakenings(dryRun.PreviousFile.ToByteArray(), change.File.ToByteArray(), dryRun.AbsentNodes);
-        if (change.MustNotWeaken && weakenings.Count > 0) throw new ChangeException(ChangeError.Weaker, string.Join("; ", weakenings));
         var table = await client.Daemon.Resources.ListAsync(cancellationToken);
+        _change = LastingProtection.AddTo(_change, table);
+        var dryRun = await ApplyAsync(isDryRun: true, cancellationToken);
+        var weakenings = Redundancy.ListWeakenings(dryRun.PreviousFile.ToByteArray(), _change.File.ToByteArray(), dryRun.AbsentNodes);
+        if (_change.MustNotWeaken && weakenings.Count > 0) throw new ChangeException(ChangeError.Weaker, string.Join("; ", weakenings));
         new NodeEvacuation(client, dryRun.LeavingNodes).ThrowIfHeld(table);
         var simulation = dryRun.Unchanged ? new SimulateResponse() : await SimulateAsync(dryRun, cancellationToken);
         var before = TextFileDecoder.Decode(dryRun.PreviousFile.ToByteArray());
-        var after = TextFileDecoder.Decode(change.File.ToByteArray());
+        var after = TextFileDecoder.Decode(_change.File.ToByteArray());
         if (SecretRedactor.ReplacesSecret(before, after)) dryRun.Warnings.Add("A value that is hidden in the changed lines changes too.");
-        dryRun.Warnings.Add(change.Warnings);
+        dryRun.Warnings.Add(_change.Warnings);
         return new ChangePreview(dryRun, RedactedDiff.Compare(before, after), simulation, table) { Weakenings = weakenings };
     }
 
@@ -54,7 +57,7 @@ public sealed class ChangeWorkflow(ConfigurationClient client, ConfigurationChan
         Supposition[] scenario =
         [
             .. dryRun.LeavingNodes.Select(static node => new Supposition { Standby = new() { Node = node, Standby = true } }),
-            new() { File = new SupposedFile { Name = "the new file", Yaml = change.File } },
+            new() { File = new SupposedFile { Name = "the new file", Yaml = _change.File } },
         ];
         try
         {
@@ -73,7 +76,7 @@ public sealed class ChangeWorkflow(ConfigurationClient client, ConfigurationChan
     {
         try
         {
-            return await client.ApplyAsync(CreateRequest(change.BaseVersion, isDryRun), cancellationToken);
+            return await client.ApplyAsync(CreateRequest(_change.BaseVersion, isDryRun), cancellationToken);
         }
         catch (ChangeException error) when (error.Error is ChangeError.Conflict or ChangeError.Refused)
         {
@@ -98,19 +101,19 @@ public sealed class ChangeWorkflow(ConfigurationClient client, ConfigurationChan
             return null;   // The caller reports the original error.
         }
 
-        bool IsOvertaken(ManagedConfiguration state) => state.Desired?.Version > change.BaseVersion;
+        bool IsOvertaken(ManagedConfiguration state) => state.Desired?.Version > _change.BaseVersion;
     }
 
     private ApplyConfigurationRequest CreateRequest(ulong baseVersion, bool isDryRun) => new()
     {
         Content = new ConfigurationBundleContent
         {
-            File = change.File,
-            Secrets = { change.Secrets.ToDictionary(static each => each.Key, static each => ByteString.CopyFrom(each.Value)) },
+            File = _change.File,
+            Secrets = { _change.Secrets.ToDictionary(static each => each.Key, static each => ByteString.CopyFrom(each.Value)) },
         },
         BaseVersion = baseVersion,
-        Overwrite = change.MayOverwrite,
-        Force = change.IsForced,
+        Overwrite = _change.MayOverwrite,
+        Force = _change.IsForced,
         DryRun = isDryRun,
     };
 }

@@ -117,10 +117,14 @@ public class ConfigurationClient(MembershipClient daemon, TimeSpan timeout, Time
         }
     }
 
-    /// <summary>Commits the text as the version after <paramref name="baseVersion"/>.</summary>
-    public Task<ApplyConfigurationResponse> ApplyAsync(string text, ulong baseVersion, CancellationToken cancellationToken) => ApplyAsync(
-        new ApplyConfigurationRequest { Content = new() { File = ByteString.CopyFromUtf8(text) }, BaseVersion = baseVersion },
-        cancellationToken);
+    /// <summary>Commits the text, with its <see cref="LastingProtection"/>, as the version after <paramref name="baseVersion"/>.</summary>
+    public async Task<ApplyConfigurationResponse> ApplyAsync(string text, ulong baseVersion, CancellationToken cancellationToken)
+    {
+        var change = LastingProtection.AddTo(
+            new ConfigurationChange(ByteString.CopyFromUtf8(text), baseVersion), await daemon.Resources.ListAsync(cancellationToken));
+        var request = new ApplyConfigurationRequest { Content = new() { File = change.File }, BaseVersion = baseVersion };
+        return await ApplyAsync(request, cancellationToken);
+    }
 
     /// <summary>Sends the request. If no response arrives, the error states that the change may have been committed.</summary>
     public async Task<ApplyConfigurationResponse> ApplyAsync(ApplyConfigurationRequest request, CancellationToken cancellationToken)

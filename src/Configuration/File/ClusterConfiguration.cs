@@ -99,6 +99,15 @@ public sealed record ClusterConfiguration
     /// </summary>
     public ulong ResourcesDigest => ResourceSpecCodec.Digest(Resources);
 
+    /// <summary>What the fence devices and watchdogs of this file mean for its services.</summary>
+    public ServiceProtection Protection { get; init; } = ServiceProtection.None;
+
+    /// <summary>Returns the resources as a table understands them at its protocol version.</summary>
+    public IReadOnlyList<ResourceSpec> GetResourcesFor(FailoverState table) => ResourceSpec.ForVersion(Resources, table.ProtocolVersion);
+
+    /// <summary>Returns true if the resources of this file are the active ones in a table.</summary>
+    public bool HasResourcesOf(FailoverState table) => ResourceSpecCodec.Digest(GetResourcesFor(table)) == table.ConfigurationDigest;
+
     /// <summary>Finds a node by name. Returns null if there is none.</summary>
     public NodeConfiguration? FindNode(string name) => Nodes.FirstOrDefault(n => n.Name == name);
 
@@ -228,6 +237,12 @@ public sealed record NodeConfiguration(string Name, NodeId Id, IReadOnlyList<Lin
 
     /// <summary>The watchdog that resets the node when its keeper stops feeding it (self-fencing), or null if there is none.</summary>
     public WatchdogConfiguration? Watchdog { get; init; }
+
+    /// <summary>True if the node has a fencing level that the cluster would use.</summary>
+    public bool HasFenceDevice => FencingLevels.Any(static level => level.All(static device => !device.HasAmbiguousTarget));
+
+    /// <summary>True if the node has a fence device or a watchdog. In two-node mode, only the former proves that it is off.</summary>
+    public bool CanBeProvedOff => HasFenceDevice || Watchdog is not null;
 
     /// <summary>The attributes under <c>has</c>. Placement sees them only through the resources that refer to them.</summary>
     public IReadOnlyDictionary<string, string> Attributes { get; init; } = ReadOnlyDictionary<string, string>.Empty;

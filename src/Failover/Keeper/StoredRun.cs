@@ -36,6 +36,7 @@ internal sealed record StoredRun(
         {
             IsOnHold = run.IsOnHold,
             ExpiryPolicy = run.ExpiryPolicy,
+            ExternalStopLimitMs = run.ExternalStopLimitMs,
             AwaitsClaims = run.AwaitsClaims,
             StartedAs = run.StartedAs,
         };

@@ -125,7 +125,12 @@ public abstract partial record KeeperCommand
     /// The stop timeout in milliseconds, because the configuration may have changed since the start. Null to use the start command's value.
     /// </param>
     public sealed record Stop(
-        string Name, [property: JsonPropertyName("hold")] ulong StartNumber, long? StopTimeoutMs = null) : KeeperCommand;
+        string Name, [property: JsonPropertyName("hold")] ulong StartNumber, long? StopTimeoutMs = null) : KeeperCommand
+    {
+        /// <summary>Another node has taken the resource over, so it is killed, even during a stop, and its writes are aborted.</summary>
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+        public bool IsSuperseded { get; init; }
+    }
 
     /// <summary>
     /// Ends a run without stopping anything, or gives up a stop that fails. The response is <see cref="KeeperEvent.Stopped"/>.

@@ -22,6 +22,7 @@ namespace Membership.KeeperContract;
 [JsonDerivedType(typeof(Pong), "pong")]
 [JsonDerivedType(typeof(Troubled), "troubled")]
 [JsonDerivedType(typeof(TimeLeft), "time-left")]
+[JsonDerivedType(typeof(ExternalWorkload), "external-workload")]
 [JsonDerivedType(typeof(PrerequisitesRestored), "possible")]
 [JsonDerivedType(typeof(ProbeResult), "probed")]
 [JsonDerivedType(typeof(AlertResult), "alerted")]
@@ -204,6 +205,11 @@ public abstract partial record KeeperEvent
     public sealed record TimeLeft(string Name, [property: JsonPropertyName("hold")] ulong StartNumber, bool IsStop, uint LeftMs)
         : KeeperEvent;
 
+    /// <summary>Reports that the keeper can neither freeze nor kill a run's workload, so that only its stop commands end it.</summary>
+    /// <param name="StopLimitMs">The time in milliseconds that the stop may take.</param>
+    public sealed record ExternalWorkload(string Name, [property: JsonPropertyName("hold")] ulong StartNumber, uint StopLimitMs)
+        : KeeperEvent;
+
     /// <summary>
     /// Reports that the missing prerequisite (a link, interface or disk) that made a resource fail is available again.
     /// </summary>
@@ -261,6 +267,10 @@ public sealed record RunStatus(
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] LeaseExpiryPolicy? Policy = null,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] long? CoveredAtNs = null)
 {
+    /// <summary>As in <see cref="KeeperEvent.ExternalWorkload"/>; 0 if the run has no such workload.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public uint ExternalStopLimitMs { get; init; }
+
     /// <inheritdoc cref="KeeperEvent.Stopped.InDoubt"/>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool InDoubt { get; init; }

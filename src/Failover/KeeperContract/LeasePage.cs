@@ -13,6 +13,7 @@ namespace Membership.KeeperContract;
 /// Offset 32: the previous deadline, an int64.
 /// Offset 40: non-zero while the previous deadline still applies, because the writer has not yet verified that the renewal was in time.
 /// Offset 48: a byte of flags that the daemon passes on to its successor. Daemons that do not know it set it to zero when they start.
+/// Offset 56: one more than the nanoseconds for which the host had been suspended when the deadline was written, or 0 if that is unknown.
 /// One process writes the page, and any process may read it.
 /// </remarks>
 public sealed unsafe class LeasePage : IDisposable
@@ -30,15 +31,18 @@ public sealed unsafe class LeasePage : IDisposable
     private const int PreviousDeadlineOffset = 32;
     private const int UnverifiedFlagOffset = 40;
     private const int SuccessorFlagsOffset = 48;
-    private const int UsedBytes = 56;
+    private const int SleptOffset = 56;
+    private const int UsedBytes = 64;
     private const string BootIdFile = "/proc/sys/kernel/random/boot_id";
 
     private readonly MemoryMappedFile _file;
     private readonly MemoryMappedViewAccessor _view;
     private readonly byte* _page;
+    private readonly SleepMeter _sleep;
 
-    private LeasePage(FileStream file)
+    private LeasePage(FileStream file, SleepMeter sleep)
     {
+        _sleep = sleep;
         _file = MemoryMappedFile.CreateFromFile(
             file, null, PageBytes, MemoryMappedFileAccess.ReadWrite, HandleInheritability.None, leaveOpen: false);
         _view = _file.CreateViewAccessor(0, PageBytes);
@@ -52,7 +56,7 @@ public sealed unsafe class LeasePage : IDisposable
     /// <exception cref="IOException">The file cannot be created or mapped.</exception>
     public static LeasePage Create(string path)
     {
-        var page = Map(path, FileMode.OpenOrCreate);
+        var page = Map(path, FileMode.OpenOrCreate, new SleepMeter());
         var boot = Guid.Parse(File.ReadAllText(BootIdFile)).ToByteArray();
         var storedBootId = new Span<byte>(page._page + BootIdOffset, boot.Length);
         if (storedBootId.SequenceEqual(boot)) return page;
@@ -63,7 +67,7 @@ public sealed unsafe class LeasePage : IDisposable
 
     /// <summary>Opens an existing lease page.</summary>
     /// <exception cref="IOException">The file does not exist or cannot be mapped.</exception>
-    public static LeasePage Open(string path) => Map(path, FileMode.Open);
+    public static LeasePage Open(string path, SleepMeter? sleep = null) => Map(path, FileMode.Open, sleep ?? new SleepMeter());
 
     /// <summary>
     /// The number of times <see cref="WriteDeadline"/> renewed a lease that had already expired. A reader that sees the count change knows
@@ -78,26 +82,31 @@ public sealed unsafe class LeasePage : IDisposable
         set => Volatile.Write(ref *(_page + SuccessorFlagsOffset), value);
     }
 
-    /// <summary>Returns the lease deadline on the <see cref="MonotonicNowNs"/> clock.</summary>
+    /// <summary>Returns the lease deadline on the <see cref="MonotonicNowNs"/> clock. A suspension of the host brings it forward.</summary>
     public long ReadDeadline()
     {
+        // Read before the deadline, which is written first, so that no deadline is paired with a later suspension than its own.
+        var slept = Volatile.Read(ref *(long*)(_page + SleptOffset));
+
         // Read the deadline before the flag. While the flag is set the new deadline is unverified, and once it is clear any expiry has been
         // counted.
         var deadline = Volatile.Read(ref *(long*)_page);
-        return Volatile.Read(ref *(long*)(_page + UnverifiedFlagOffset)) == 0
-            ? deadline
-            : Math.Min(deadline, Volatile.Read(ref *(long*)(_page + PreviousDeadlineOffset)));
+        if (Volatile.Read(ref *(long*)(_page + UnverifiedFlagOffset)) != 0)
+            deadline = Math.Min(deadline, Volatile.Read(ref *(long*)(_page + PreviousDeadlineOffset)));
+        return slept == 0 || deadline == UnlimitedDeadline ? deadline : deadline - Math.Max(0, _sleep.Read().SleptNs - (slept - 1));
     }
 
     /// <summary>Sets the lease deadline. Makes no system call, and must always be called from the same thread.</summary>
     public void WriteDeadline(long deadline)
     {
+        var slept = _sleep.Read().SleptNs;
         var previousDeadline = ReadDeadline();
         var hadExpired = MonotonicNowNs >= previousDeadline;
         if (hadExpired) IncrementExpiryCount();
         Volatile.Write(ref *(long*)(_page + PreviousDeadlineOffset), previousDeadline);
         Volatile.Write(ref *(long*)(_page + UnverifiedFlagOffset), 1);
         Volatile.Write(ref *(long*)_page, deadline);
+        Volatile.Write(ref *(long*)(_page + SleptOffset), slept + 1);
         // The thread may have been frozen just before the store. The previous deadline applies until this check has run.
         if (!hadExpired && MonotonicNowNs >= previousDeadline) IncrementExpiryCount();
         Volatile.Write(ref *(long*)(_page + UnverifiedFlagOffset), 0);
@@ -114,7 +123,7 @@ public sealed unsafe class LeasePage : IDisposable
 
     private void IncrementExpiryCount() => Volatile.Write(ref *(long*)(_page + ExpiryCountOffset), ExpiryCount + 1);
 
-    private static LeasePage Map(string path, FileMode mode)
+    private static LeasePage Map(string path, FileMode mode, SleepMeter sleep)
     {
         var file = new FileStream(path, new FileStreamOptions
         {
@@ -128,7 +137,7 @@ public sealed unsafe class LeasePage : IDisposable
             // Allocate the page's disk space now, leaving the used bytes unchanged. On a full disk this throws, whereas a later write to
             // the mapping would kill the process.
             if (mode is not FileMode.Open) RandomAccess.Write(file.SafeFileHandle, new byte[PageBytes - UsedBytes], UsedBytes);
-            return new LeasePage(file);
+            return new LeasePage(file, sleep);
         }
         catch
         {

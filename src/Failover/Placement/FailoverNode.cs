@@ -36,7 +36,8 @@ public sealed class FailoverNode : IInlineReplicatedTable
     private readonly RetrySchedule _retries = new();
     private readonly List<AppliedOperation> _applied = [];   // since the last state was published
     private Instant _nextRetry = Instant.Never;   // only the first member of a live view retries
-    private ulong _digest;
+    private IReadOnlyList<ResourceSpec> _file;
+    private ulong _digest;   // of the file at the active protocol version
     private ulong? _lastOfferedDigest;
     private IReadOnlyList<string> _failedProbes = [];
     private IReadOnlyList<NodeAttribute> _keeperAttributes = [];
@@ -48,7 +49,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
     /// <param name="resources">The resources in this node's configuration file.</param>
     public FailoverNode(NodeId self, IReadOnlyList<ResourceSpec> resources)
     {
-        _context = new LocalContext(self) { OwnResources = resources };
+        _context = new LocalContext(self);
         _keeper = new KeeperTracker(_context, resources.Count > 0 ? KeeperState.Starting : KeeperState.None);
         _fencingReporter = new FencingReporter(_context, _keeper);
         _fencing = new FencingCoordinator(_context, _keeper, _fencingReporter);
@@ -67,8 +68,9 @@ public sealed class FailoverNode : IInlineReplicatedTable
         _rideThrough = new RideThrough(_context, _keeper);
         _deadlines = new KeeperDeadlines(_context, _keeper);
         _waitClock = new WaitClock(new LocalTimers(_context, _rideThrough, _fencing, _deadlines));
-        _lastOfferedDigest = _digest = ResourceSpecCodec.Digest(resources);
-        AddConfiguration(_digest, resources);
+        _file = resources;
+        AdoptFile();
+        _lastOfferedDigest = _digest;
     }
 
     /// <summary>The status of this node's file. If null, the file is always current.</summary>
@@ -150,11 +152,21 @@ public sealed class FailoverNode : IInlineReplicatedTable
     /// <summary>Supplies the resources from this node's reloaded configuration file.</summary>
     public void OnConfigurationRead(IReadOnlyList<ResourceSpec> resources, IFailoverEffects effects)
     {
-        var digest = ResourceSpecCodec.Digest(resources);
-        if (digest == _digest) return;
-        (_context.OwnResources, _digest, _context.HasChanged) = (resources, digest, true);
-        AddConfiguration(digest, resources);
+        _file = resources;
+        if (!AdoptFile()) return;
+        _context.HasChanged = true;
         OfferConfiguration(effects);
+    }
+
+    /// <summary>Reads the file by the rules of the active protocol version. Returns true if that changes its digest.</summary>
+    private bool AdoptFile()
+    {
+        var resources = ResourceSpec.ForVersion(_file, _context.ProtocolVersion);
+        var digest = ResourceSpecCodec.Digest(resources);
+        if (digest == _digest) return false;
+        (_context.OwnResources, _digest) = (resources, digest);
+        AddConfiguration(digest, resources);
+        return true;
     }
 
     private void OfferConfiguration(IFailoverEffects effects)
@@ -240,6 +252,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
                 _keeper.OnClaimsResolved(new(name, number, [.. claims.Select(ResourceClaim.Parse).OfType<ResourceClaim>()]), effects);
                 break;
             case KeeperEvent.ExpiryPolicySet set: _rideThrough.OnPolicySet(set); break;
+            case KeeperEvent.ExternalWorkload workload: _rideThrough.OnExternalWorkload(workload); break;
             case KeeperEvent.Suspended suspended: _rideThrough.OnSuspended(suspended); break;
             case KeeperEvent.Resumed: break;   // assumed since the command; otherwise the keeper repeats the suspension
             case KeeperEvent.PrerequisitesRestored restored: _troubles.OnPrerequisitesRestored(restored.Name); break;
@@ -400,9 +413,11 @@ public sealed class FailoverNode : IInlineReplicatedTable
 
     void IReplicatedTable.SetProtocolVersion(uint protocolVersion)
     {
-        _context.HasChanged |= _context.IsLive && protocolVersion != _context.ProtocolVersion;
-        _context.ProtocolVersion = protocolVersion;
         Table.SetProtocolVersion(protocolVersion);
+        if (protocolVersion == _context.ProtocolVersion) return;
+        _context.HasChanged |= _context.IsLive;
+        _context.ProtocolVersion = protocolVersion;
+        AdoptFile();
     }
 
     byte[] IReplicatedTable.Rewrite(ReadOnlySpan<byte> operation, uint encodedVersion) => Operation.Read(operation) switch

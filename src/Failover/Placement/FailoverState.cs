@@ -181,6 +181,9 @@ public sealed record FailoverState(
     /// </summary>
     public IReadOnlyList<NodeId> PermanentlyDown { get; init; } = [];
 
+    /// <summary>The protocol version by which the table decides.</summary>
+    public uint ProtocolVersion { get; init; } = ProtocolVersions.Newest;
+
     /// <summary>The nodes that can be fenced or that have a fencing record, in ascending order.</summary>
     public IReadOnlyList<NodeFencingState> Fencing { get; init; } = [];
 

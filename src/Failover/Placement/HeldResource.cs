@@ -22,6 +22,10 @@ public sealed record HeldResource(NodeId Node, string Name, ulong StartNumber, b
     /// <summary>The keeper's policy for the resource. Not sent to other nodes.</summary>
     public LeaseExpiryPolicy Policy { get; init; } = LeaseExpiryPolicy.Stop;
 
+    /// <inheritdoc cref="Local.EntryLeaseExpiry.ExternalStopLimit"/>
+    /// <remarks>Not sent to other nodes.</remarks>
+    public TimeSpan ExternalStopLimit { get; init; }
+
     internal void Write(StateWriter writer)
     {
         writer.WriteNodeId(Node);

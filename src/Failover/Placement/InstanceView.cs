@@ -49,6 +49,9 @@ internal readonly record struct InstanceView(string Name, ResourceSpec Spec, ulo
     /// </summary>
     public LogPosition? ProbeWantedFrom { get; init; }
 
+    /// <summary>The service becomes exclusive only after this node has reported that it has no copy.</summary>
+    public bool AwaitsSurplusProbe { get; init; }
+
     /// <summary>Returns the instance with the health check that is in effect, for the keeper.</summary>
     public InstanceView WithCheckInEffect() => ProvenSettings is { } proven
         ? this with { Spec = Spec with { Settings = HealthCheckChange.WithCheckOf(Spec.Capabilities, Spec.Settings, proven) } }

@@ -19,6 +19,9 @@ public enum LeaseExpiryKind : byte
 
     /// <summary>The end of the lease and then of the resource's own grace, at which the keeper kills the instance.</summary>
     Timed,
+
+    /// <summary>The end of the lease and then of the time that the keeper's stop commands have to end a workload that it cannot kill.</summary>
+    Stopping,
 }
 
 /// <summary>What the other nodes must wait for before they take over an instance from an absent node. Each grant has such terms.</summary>
@@ -32,7 +35,10 @@ public readonly record struct LeaseExpiryTerms(LeaseExpiryKind Kind, uint GraceM
     public bool IsGuarded => Kind is LeaseExpiryKind.Guarded or LeaseExpiryKind.Unlimited;
 
     /// <summary>Safety depends on these terms, so a restart of the other nodes must not lose them.</summary>
-    public bool MustBeDurable => IsGuarded || Kind == LeaseExpiryKind.Timed;
+    public bool MustBeDurable => IsGuarded || IsTimed;
+
+    /// <summary>The instance may still run after the lease has expired, for at most <see cref="Grace"/>.</summary>
+    public bool IsTimed => Kind is LeaseExpiryKind.Timed or LeaseExpiryKind.Stopping;
 
     public TimeSpan Grace => TimeSpan.FromMilliseconds(GraceMilliseconds);
 
@@ -57,7 +63,7 @@ public readonly record struct LeaseExpiryTerms(LeaseExpiryKind Kind, uint GraceM
     internal static LeaseExpiryTerms Read(ref StateReader reader)
     {
         var terms = new LeaseExpiryTerms((LeaseExpiryKind)reader.ReadByte(), reader.ReadUInt32());
-        if (terms.Kind > LeaseExpiryKind.Timed) reader.MarkFailed();
+        if (terms.Kind > LeaseExpiryKind.Stopping) reader.MarkFailed();
         return terms;
     }
 }

@@ -34,6 +34,7 @@ public static class ReasonCodes
     // Reasons why an instance waits.
     public const string LeasesNotExpired = "leases-not-expired";
     public const string AwaitsGrace = "awaits-grace";
+    public const string AwaitsStopLimit = "awaits-stop-limit";
 
     /// <summary>The node's lease has expired, and its keeper holds the instance until the grant is confirmed or the grace ends.</summary>
     public const string Suspended = "suspended";

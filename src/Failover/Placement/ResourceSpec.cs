@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using Membership.Links;
+using Membership.Quorum;
 using Membership.ResourceTypes;
 
 namespace Membership.Failover;
@@ -102,6 +103,18 @@ public sealed record ResourceSpec(string Name, string Type, string Settings)
     /// <summary>The resource must never run on two nodes at once, even if one of them only appears to be down.</summary>
     public bool Exclusive { get; init; }
 
+    /// <summary>
+    /// The file does not set <c>exclusive</c> for this service, and each of its nodes can be proved to be off. It is then exclusive, unless
+    /// it <see cref="AwaitsProtection"/>.
+    /// </summary>
+    public bool IsProtectedByDefault { get; init; }
+
+    /// <summary>The table keeps an existing service ordinary until no surplus copy of it runs. Never true in a file.</summary>
+    public bool AwaitsProtection => IsProtectedByDefault && !Exclusive;
+
+    /// <summary>The service is protected by default, and the file sets <c>on_stop_failure</c>. This is not replicated.</summary>
+    public bool PinsStopFailurePolicy { get; init; }
+
     /// <summary>A node that cannot stop the resource is fenced. Each node reads this from its own file; it is not replicated.</summary>
     public bool FencesOnStopFailure { get; init; }
 
@@ -182,6 +195,23 @@ public sealed record ResourceSpec(string Name, string Type, string Settings)
     /// <summary>Parses <see cref="Settings"/>. Returns null if the resource is of a type with other settings.</summary>
     public TSettings? FindSettings<TSettings>()
         where TSettings : class => Capabilities is ResourceDescriptor<TSettings> ? SettingsJson.TryRead<TSettings>(Settings) : null;
+
+    /// <summary>Returns the resource as it would be if its nodes had neither fence devices nor watchdogs.</summary>
+    public ResourceSpec WithoutDefaultProtection() => IsProtectedByDefault
+        ? this with
+        {
+            Exclusive = false,
+            IsProtectedByDefault = false,
+            FencesOnStopFailure = FencesOnStopFailure && PinsStopFailurePolicy,
+            PinsStopFailurePolicy = false,
+        }
+        : this;
+
+    /// <summary>Returns the resources of a file as the members understand them at a protocol version.</summary>
+    public static IReadOnlyList<ResourceSpec> ForVersion(IReadOnlyList<ResourceSpec> resources, uint protocolVersion) =>
+        protocolVersion < ProtocolFeatures.ProtectedServices && resources.Any(static spec => spec.IsProtectedByDefault)
+            ? [.. resources.Select(static spec => spec.WithoutDefaultProtection())]
+            : resources;
 
     internal ResourceSpec WithoutHealthCheck() => this with { Settings = Capabilities.RemoveHealthCheck(Settings) };
 

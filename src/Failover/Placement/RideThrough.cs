@@ -52,6 +52,8 @@ public sealed class RideThrough
 
     internal void OnPolicySet(KeeperEvent.ExpiryPolicySet set) => _policies.OnPolicyConfirmed(set.Name, set.StartNumber, set.Policy);
 
+    internal void OnExternalWorkload(KeeperEvent.ExternalWorkload workload) => _policies.OnExternalWorkload(workload);
+
     internal void OnSuspended(KeeperEvent.Suspended suspended) =>
         _suspensions.OnSuspended(suspended.Name, suspended.StartNumber, new Instant(suspended.CoveredAtNs));
 

@@ -48,6 +48,9 @@ public abstract class ResourceDescriptor(string name)
     /// <summary>The resource usually holds data that two nodes must not use at once, and that an early kill can damage.</summary>
     public virtual bool IsExclusiveByDefault => false;
 
+    /// <summary>The resource is an operator's program, which may or may not hold data. It is exclusive if that needs no operator.</summary>
+    public virtual bool IsService => false;
+
     /// <summary>The resource is a virtual IP. It provides no files or devices to the resources that start after it.</summary>
     public virtual bool IsAddress => false;
 

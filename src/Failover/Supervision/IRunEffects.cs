@@ -24,6 +24,9 @@ public interface IRunEffects
     /// <summary>The reason why the stop has not finished after its timeout, or null if it is unknown.</summary>
     string? OverdueStopReason { get; }
 
+    /// <summary>The time limit of the stop commands, if neither a freeze nor a kill reaches the workload. Otherwise null.</summary>
+    TimeSpan? ExternalStopLimit { get; }
+
     /// <summary>Whether this keeper or an earlier one has frozen any process of the run.</summary>
     bool IsFrozen { get; }
 
@@ -68,6 +71,9 @@ public interface IRunEffects
 
     /// <summary>Ends what the resource does without a graceful stop, and makes a later start fail.</summary>
     void Kill();
+
+    /// <summary>Precedes <see cref="Kill"/> if another node has taken over. Nothing may reach the resource's storage any more.</summary>
+    void OnSuperseded();
 
     /// <summary>Returns false unless all cgroups of the resource are frozen now.</summary>
     bool TryFreeze();

@@ -103,6 +103,26 @@ public sealed partial class Run
             new StopCause(RunFailureKind.LeaseExpired, "was stopped because this node's lease expired", TimeSpan.Zero, LeaseEnded: true));
     }
 
+    /// <summary>Kills a run that another node has taken over. An orderly stop would write outdated data beside that node.</summary>
+    internal void KillSuperseded()
+    {
+        const string Reason = "was killed because another node has taken it over";
+        if (IsStopRequested) Log(Reason);
+        IsKilled = true;
+        Resource.OnSuperseded();
+        Resource.Kill();
+        RequestStop(new StopCause(Failure: null, Reason, TimeSpan.Zero, LeaseEnded: true));
+    }
+
+    /// <summary>Tells the daemon how long a successor must wait. That holds until the run ends, even if the workload is not seen.</summary>
+    private void ReportExternalWorkload()
+    {
+        if (Resource.ExternalStopLimit is not { } limit || (uint)limit.TotalMilliseconds == Record.ExternalStopLimitMs) return;
+        Record = Record with { ExternalStopLimitMs = (uint)limit.TotalMilliseconds };
+        Effects.Save();
+        Effects.Send(new KeeperEvent.ExternalWorkload(Record.Name, Record.StartNumber, Record.ExternalStopLimitMs));
+    }
+
     private void VerifyFreeze()
     {
         if (!Resource.IsFrozen) return;

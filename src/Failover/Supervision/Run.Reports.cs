@@ -26,6 +26,7 @@ public sealed partial class Run
             Exclusive = Record.Exclusive,
             IsOnHold = Record.IsOnHold,
             Policy = Record.ExpiryPolicy,
+            ExternalStopLimitMs = Record.ExternalStopLimitMs,
             CoveredAtNs = _suspension?.LastValidAt,
         };
     }

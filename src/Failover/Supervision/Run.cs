@@ -119,6 +119,7 @@ public sealed partial class Run
     {
         if (Resource.WasThawed) Kill();
         PollLimit();
+        if (IsActive) ReportExternalWorkload();
         if (_timer is not var (kind, dueAt) || Now.Ns < dueAt) return;
         _timer = null;
         switch (kind)
@@ -192,6 +193,7 @@ public sealed partial class Run
     private void OnStarted(bool hasHealthCheck)
     {
         VerifyFreeze();   // A run that was frozen before its adoption knows its processes only now.
+        ReportExternalWorkload();
         if (Record.State is RunState.Starting && hasHealthCheck) AwaitHealth();
         else
         {

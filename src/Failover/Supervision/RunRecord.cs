@@ -18,6 +18,10 @@ public record RunRecord(string Name, [property: JsonPropertyName("hold")] ulong 
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public LeaseExpiryPolicy? ExpiryPolicy { get; init; }
 
+    /// <inheritdoc cref="RunStatus.ExternalStopLimitMs"/>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public uint ExternalStopLimitMs { get; init; }
+
     /// <summary>The claims have not been accepted yet, so nothing has been started or adopted.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool AwaitsClaims { get; init; }

@@ -51,6 +51,7 @@ public sealed partial class Supervisor
         BeginInput(now);
         switch (command)
         {
+            case KeeperCommand.Stop { IsSuperseded: true } stop when Find(stop.StartNumber) is { } run: run.KillSuperseded(); break;
             case KeeperCommand.Stop stop when Find(stop.StartNumber) is { } run:
                 run.RequestStop("stopped on request", stop.StopTimeoutMs);
                 break;

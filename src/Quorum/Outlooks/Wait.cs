@@ -30,6 +30,9 @@ public enum WaitStep
     RoleChange,
     WitnessVote,
     StartWait,
+
+    /// <summary>The time that an absent node has to stop a workload that it cannot kill.</summary>
+    StopLimit,
 }
 
 /// <summary>A step of the cluster, with the node and the resource that it concerns.</summary>

@@ -41,6 +41,7 @@ internal static class TestResourceMapper
             Hold = resource.StartNumber,
             Stopped = resource.IsStopped,
             Held = resource.IsHeld,
+            Exclusive = resource.Spec.Exclusive,
             HeldOn = resource.HeldOn?.Value ?? 0u,
             NeedsOperator = resource.NeedsOperator,
             Failures =

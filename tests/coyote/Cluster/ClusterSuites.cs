@@ -14,7 +14,7 @@ public sealed class ClusterSuites : ISuiteProvider
     internal static IReadOnlyList<ClusterSuite> ServiceSuites { get; } =
     [
         .. FencingSuites.All, .. WatchdogSuites.All, .. HoldSuites.All, .. DepartureSuites.All, .. UpgradeSuites.All,
-        .. OlderDaemonSuites.All, .. PromiseSuites.All, .. GraceSuites.All,
+        .. OlderDaemonSuites.All, .. PromiseSuites.All, .. GraceSuites.All, .. ProtectionSuites.All,
         .. ReadinessSuites.All, .. CopySuites.All, .. ApplySuites.All,
     ];
 

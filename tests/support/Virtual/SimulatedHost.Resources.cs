@@ -39,6 +39,7 @@ public sealed partial class SimulatedHost
     private readonly Dictionary<NodeId, long> _absentSince = [];
     private Dictionary<Absence, long> _awaitedSince = [];   // as the daemon reports it to operators
     private ulong _lastSeenEra;
+    private long _savedUntil;
     private SimulatedHandover? _handover;
     private IReadOnlyList<Absence> _storedConfirmations = [];   // survive a daemon restart, but not a reboot
     private bool _storesConfirmations;
@@ -66,6 +67,12 @@ public sealed partial class SimulatedHost
     /// <summary>The time at which a daemon on this host last began a clean departure.</summary>
     internal long LastDepartureAt { get; set; }
 
+    /// <summary>The time in nanoseconds that each orderly stop of a service takes on this host; null for a random time.</summary>
+    public long? SlowStopTime { get; set; }
+
+    /// <summary>True while the host is a saved guest. It counts as off, although its processes will continue.</summary>
+    internal bool IsSaved => _world.Now < _savedUntil;
+
     /// <summary>The number of resource starts on this host since the run began.</summary>
     public int ResourceStartCount => Keeper.ResourceStartCount;
 
@@ -89,6 +96,13 @@ public sealed partial class SimulatedHost
     {
         PauseDaemon(duration);
         Keeper.Freeze(duration);
+    }
+
+    /// <summary>Saves the host as a hypervisor does, and restores it with all its processes after the time in nanoseconds.</summary>
+    public void SaveAsGuest(long duration)
+    {
+        _savedUntil = _world.Now + duration;
+        PauseHost(duration);
     }
 
     /// <summary>Returns true if a process of the service really runs on this host, whoever started it.</summary>

@@ -71,7 +71,7 @@ internal sealed class SupervisorSearch(Random random)
             case < 8: _host.Command(new KeeperCommand.SetExpiryPolicy(name, number, CreatePolicy())); break;
             case < 16: _host.Command(new KeeperCommand.Resume(name, number, PickExpiryCount())); break;
             case < 19: _host.Command(new KeeperCommand.SetHold(name, number, Pick(true, false))); break;
-            case 19: _host.Command(new KeeperCommand.Stop(name, number)); break;
+            case 19: _host.Command(new KeeperCommand.Stop(name, number) { IsSuperseded = Pick(true, false) }); break;
             case 20: _host.Command(new KeeperCommand.Abandon(name, number)); break;
             case 21: _host.Command(CreateStart() with { Continues = number }); break;
             case 22: resource.Service.IsFrozen = false; break;

@@ -58,6 +58,8 @@ internal sealed class TestHost : ISupervisorEffects
         if (command is not KeeperCommand.Start start) Core.OnCommand(Now, command);
         else if (Core.Admit(Now, start) is { } run)
             Core.Begin(Now, run, Attach(run, _services[start.StartNumber] = new TestService(start)));
+        if (command is KeeperCommand.Stop { IsSuperseded: true } stop)
+            Assert.False(_services.GetValueOrDefault(stop.StartNumber)?.IsManagedAndAlive == true, "a superseded service survives");
         CheckLease();
         if (!sharesWrite) Flush();
     }

@@ -62,6 +62,10 @@ internal sealed class TestResource(TestHost host, Run run, TestService service) 
 
     public string? OverdueStopReason => null;
 
+    public TimeSpan? ExternalStopLimit { get; set; }
+
+    public bool IsSuperseded { get; private set; }
+
     public bool IsFrozen { get; private set; } = service.IsFrozen;
 
     public bool WasThawed => IsFrozen && !Service.IsFrozen;
@@ -120,6 +124,8 @@ internal sealed class TestResource(TestHost host, Run run, TestService service) 
     public void Cancel() => Assert.DoesNotContain(TestAction.Stop, Pending);
 
     public void SetHold(bool isOnHold) => Assert.Equal(run.Record.IsOnHold, isOnHold);
+
+    public void OnSuperseded() => IsSuperseded = true;
 
     public void Kill() => (_isKilled, Service.IsAlive) = (true, false);
 

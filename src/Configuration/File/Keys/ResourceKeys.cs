@@ -122,8 +122,8 @@ internal static class ResourceKeys
         {
             Meaning = "The resource must never run on two nodes at once, like a database on a shared disk. Its failover waits for "
                 + "[fencing](#fencing).",
-            DefaultText = "`true` for `drbd`, for `mount` and `ocf` unless they are plain clones, and for `postgresql` in two-node mode; "
-                + "otherwise `false`",
+            DefaultText = "`true` for `drbd`, for `mount` and `ocf` unless they are plain clones, for `postgresql` in two-node mode, "
+                + "and for [a service whose nodes can all be fenced](resources.md#which-resources-are-exclusive); otherwise `false`",
         },
         new("freeze", Flag)
         {

@@ -239,7 +239,7 @@ public sealed partial class ConfigurationReader
     private static void WarnOfUnfencedNodes(
         YamlMapBinder map, Failover.ResourceSpec resource, List<NodeConfiguration> nodes, QuorumConfiguration quorum)
     {
-        if (!resource.Exclusive) return;
+        if (!resource.Exclusive || resource.IsProtectedByDefault) return;
         NodeId[] unfenced =
         [
             .. nodes

@@ -18,7 +18,8 @@ public sealed partial class ConfigurationReader
     private readonly Dictionary<string, int> _seenResourceNames = new(StringComparer.Ordinal);
 
     private List<ResourceSpec> ReadResources(
-        YamlMapBinder file, List<NodeConfiguration> nodes, QuorumConfiguration quorum, TimingConfiguration timing)
+        YamlMapBinder file, List<NodeConfiguration> nodes, QuorumConfiguration quorum, TimingConfiguration timing,
+        out ServiceProtection protection)
     {
         const string Remedy =
             "Use a list with one entry per resource, such as - { name: web-ip, type: ip, address: 10.0.0.100/24 }, or delete the line.";
@@ -37,6 +38,15 @@ public sealed partial class ConfigurationReader
         }
         List<(ResourceSpec Spec, YamlMapBinder Map)> resources =
             [.. named.Select(each => (ReadResource(each.Name, each.Map, nodes, quorum), each.Map))];
+        new ResourceConstraintValidator(resources, nodes, _errors).Check();
+        _types.Complete(new ResourceList(resources, (file.Find("cluster") as YamlScalar)?.Text ?? "", timing));
+        protection = new ServiceProtector(resources, nodes, quorum.Mode).Apply();
+        foreach (var (spec, map) in resources.Where(static each => each.Spec.CopyOf is null))
+        {
+            CheckSplitBrainPolicy(map, spec, quorum);
+            WarnOfUnfencedNodes(map, spec, nodes, quorum);
+        }
+
         foreach (var (spec, map) in resources.Where(static each => each.Spec.Grace is not null))
         {
             if (timing.Grace == TimeSpan.Zero) map.AddWarning("grace", "has no effect while timing.grace is 0s.");
@@ -44,8 +54,6 @@ public sealed partial class ConfigurationReader
                 map.AddWarning("grace", "has no effect on addresses, balancers, consumers, exclusive resources and those with copies.");
         }
 
-        new ResourceConstraintValidator(resources, nodes, _errors).Check();
-        _types.Complete(new ResourceList(resources, (file.Find("cluster") as YamlScalar)?.Text ?? "", timing));
         ReplicationValidator.Check(resources, nodes, quorum.Mode == QuorumMode.TwoNode);
         return new CloneExpander(resources, nodes).Expand(file);
     }
@@ -120,9 +128,6 @@ public sealed partial class ConfigurationReader
         };
         if (resource is { FailsAlone: true, With: null })
             map.AddWarning("critical", "has no effect without with: there is no group to move.");
-        if (isClone) return resource;
-        CheckSplitBrainPolicy(map, resource, quorum);
-        WarnOfUnfencedNodes(map, resource, nodes, quorum);
         return resource;
     }
 

@@ -117,7 +117,8 @@ public sealed partial class ConfigurationReader
             Api = ReadApi(file),
             Telemetry = ReadTelemetry(file),
             Alerts = new AlertReader(_directory).Read(file),
-            Resources = ReadResources(file, nodes, quorum, timing),
+            Resources = ReadResources(file, nodes, quorum, timing, out var protection),
+            Protection = protection,
             Fencing = ReadFencingSection(file, nodes, timing),
             NodeTable = new NodeTable(nodes.Count == 0 || !_errors.HasNoErrors ? [new NodeId(1)] : nodes.Select(n => n.Id)),
         };

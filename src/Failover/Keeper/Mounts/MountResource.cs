@@ -8,7 +8,7 @@ namespace Membership.Keeper.Mounts;
 
 /// <summary>One run of a <c>mount</c> resource.</summary>
 [SuppressMessage("Design", "CA1001", Justification = "The cancellation token source has no timer, so it holds nothing to free.")]
-internal sealed class MountResource : IResource, IResolvesClaims, IChangesChecks, IReportsWriteFaults, IAbandonable
+internal sealed class MountResource : IResource, IResolvesClaims, IChangesChecks, IReportsWriteFaults, IAbandonable, IObservesSupersession
 {
     private MountSettings _settings;
     private readonly RunContext _run;
@@ -25,6 +25,7 @@ internal sealed class MountResource : IResource, IResolvesClaims, IChangesChecks
     private Unmounter? _unmounter;
     private bool _isAdopted;
     private volatile bool _wasSourceMissing;
+    private volatile Task _shutdown = Task.CompletedTask;
 
     /// <param name="directory">The keeper's runtime directory.</param>
     public MountResource(MountSettings settings, RunContext run, string directory, ChildProcesses children, BlockingCalls calls)
@@ -110,6 +111,7 @@ internal sealed class MountResource : IResource, IResolvesClaims, IChangesChecks
 
     public async Task StopAsync(TimeSpan timeout)
     {
+        await _shutdown;
         _unmounter ??= await CreateUnmounterAsync();
         // A forced stop has no grace period, but the kernel still needs time to end processes and write its cache.
         await _unmounter.StopAsync(
@@ -126,6 +128,27 @@ internal sealed class MountResource : IResource, IResolvesClaims, IChangesChecks
 
     /// <remarks>Kills a running <c>fsck</c> or <c>mount</c>. <see cref="StopAsync"/> is called next and kills the users.</remarks>
     public void ForceStop() => _forceStop.CancelAsync().LogOnFailure("cancelling the commands of a mount");
+
+    public void OnSuperseded() => _shutdown = AbortWritesAsync();
+
+    /// <summary>The file system is unmounted whether or not this succeeds.</summary>
+    private async Task AbortWritesAsync()
+    {
+        if (_claims.Claim?.Source.Disk is not { } disk) return;
+        string? failure;
+        try
+        {
+            failure = await _calls.RunAsync(
+                $"the shutdown of {_settings.At}", () => FileSystemShutdown.Run(disk, _settings.At), _settings.CheckTimeout,
+                CancellationToken.None);
+        }
+        catch (ResourceException e)
+        {
+            failure = e.Message;
+        }
+
+        _run.Log(failure is null ? $"discarded the pending writes to {disk.Path}" : $"cannot discard the pending writes: {failure}");
+    }
 
     /// <summary>
     /// Returns the claim that covers the mount at the mount point, or null if something else is mounted there. An operator may have

@@ -12,7 +12,8 @@ namespace Membership.Keeper.Ocf;
 /// <summary>One run of a resource that an OCF agent starts, monitors and stops.</summary>
 [SuppressMessage("Design", "CA1001", Justification = "The cancellation token sources have no timer. StopAsync disposes the runner.")]
 internal sealed class OcfResource
-    : IResource, IResolvesClaims, ISchedulesChecks, IChangesChecks, IExplainsFailures, IContinuesProcesses, IHasOwnStopTimeout, IAbandonable
+    : IResource, IResolvesClaims, ISchedulesChecks, IChangesChecks, IExplainsFailures, IContinuesProcesses, IHasOwnStopTimeout,
+        IAbandonable, IObservesSupersession
 {
     private readonly RunContext _run;
     private OcfSettings _settings;
@@ -224,7 +225,14 @@ internal sealed class OcfResource
         // Cancel asynchronously, so that continuations do not run on the lease monitor's thread.
         Task.WhenAll(_leaseEnded.CancelAsync(), _abortStart.CancelAsync()).LogOnFailure("cancelling the start of an OCF resource");
         // No other node starts an exclusive resource before this one is fenced or reports the stop, so the agent gets its stop timeout.
-        if (_run.IsExclusive()) return;
+        if (!_run.IsExclusive()) Kill();
+    }
+
+    public void OnSuperseded() => Kill();
+
+    /// <summary>Kills what the agent has started. Its stop action still runs.</summary>
+    private void Kill()
+    {
         _killRequested.CancelAsync().LogOnFailure("killing an OCF resource");
         ProcessFamily.Signal(_cgroup?.ListProcessKeys() ?? [], ProcessCalls.SignalKill);
     }

@@ -164,6 +164,21 @@ internal interface IFreezable
     bool HasEscapedProcesses();
 }
 
+/// <summary>A resource whose workload may be beyond the reach of the keeper, as a container is that a unit controls.</summary>
+internal interface IMayHaveExternalWorkload
+{
+    /// <summary>Returns the time limit of the stop if that is so, and otherwise null. Thread-safe, and must not block.</summary>
+    /// <param name="timeout">The stop timeout of the run.</param>
+    TimeSpan? GetExternalStopLimit(TimeSpan timeout);
+}
+
+/// <summary>A resource that can still write after <see cref="IResource.ForceStop"/>.</summary>
+internal interface IObservesSupersession
+{
+    /// <summary>Reports that another node has taken the resource over. Thread-safe, and must not block.</summary>
+    void OnSuperseded();
+}
+
 /// <summary>A resource that has to watch its cgroups while they are frozen.</summary>
 internal interface IObservesFreeze
 {

@@ -19,6 +19,11 @@ internal sealed partial class RunExecutor
 
     public string? OverdueStopReason => _resource.Find<IExplainsSlowStop>()?.OverdueStopReason;
 
+    public TimeSpan? ExternalStopLimit =>
+        _resource.Find<IMayHaveExternalWorkload>()?.GetExternalStopLimit(TimeSpan.FromMilliseconds(run.Record.StopTimeoutMs));
+
+    public void OnSuperseded() => _resource.Find<IObservesSupersession>()?.OnSuperseded();
+
     public void BeginStop(StopCause cause, KeeperCommand.SetHold? release)
     {
         var saved = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -14,7 +14,7 @@ namespace Membership.Keeper.Services;
 [SuppressMessage("Design", "CA1001", Justification = "The cancellation token source has no timer, so it holds nothing to free.")]
 internal abstract class ServiceResource
     : IResource, IMayRunBeforeStart, ISchedulesChecks, IChangesChecks, IContinuesProcesses, IHasOwnStopTimeout, ILimitsStop,
-        IExplainsSlowStop, IStopsUnmanaged, IAbandonable
+        IExplainsSlowStop, IStopsUnmanaged, IAbandonable, IMayHaveExternalWorkload
 {
     /// <summary>The time that a stop command gets to clean up after the stop timeout has expired and the service was killed.</summary>
     private static readonly TimeSpan CleanupTimeout = TimeSpan.FromSeconds(10);
@@ -178,6 +178,8 @@ internal abstract class ServiceResource
     }
 
     public abstract void SetChecks(string json);
+
+    public TimeSpan? GetExternalStopLimit(TimeSpan timeout) => Units.HasExternalWorkload ? Timeouts.GetStop(timeout) : null;
 
     public void Resume()
     {

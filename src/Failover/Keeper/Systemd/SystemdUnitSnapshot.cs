@@ -83,6 +83,11 @@ internal sealed class SystemdUnitSnapshot
     public bool HasExternalWorkload =>
         DeclaresWorkload("external") || (!DeclaresWorkload("internal") && (HasNoMainProcess || CallsWorkloadManager));
 
+    /// <summary>Whether the workload is external, and is not merely a daemon in the unit's cgroup that systemd has lost track of.</summary>
+    public bool SurvivesKill => HasExternalWorkload
+        && (DeclaresWorkload("external") || CallsWorkloadManager
+            || (ActiveState == "active" && NeedsStopCommands && FindCgroup() is not { HasProcesses: true }));
+
     /// <summary>Whether freezing the unit's cgroup halts its workload, and systemd would not kill it for its silence.</summary>
     public bool MayBeFrozen => !HasExternalWorkload && GetText("WatchdogUSec") is "0" or "infinity";
 

@@ -10,6 +10,7 @@ namespace Membership.Keeper.Systemd;
 internal sealed class UnitSet(ManagedUnits managed, ServiceCommandRunner commands)
 {
     private volatile SystemdUnitSnapshot[] _members = [];
+    private volatile bool _hasExternalWorkload;
 
     /// <summary>The latest snapshots, beginning with the resource's own unit. Empty while that is unknown.</summary>
     public IReadOnlyList<SystemdUnitSnapshot> Members => _members;
@@ -22,6 +23,9 @@ internal sealed class UnitSet(ManagedUnits managed, ServiceCommandRunner command
     public IEnumerable<SystemdUnitSnapshot> Own => _members.Take(1).Concat(Parts);
 
     public IEnumerable<ControlGroup> Cgroups => _members.Select(static unit => unit.FindCgroup()).OfType<ControlGroup>();
+
+    /// <summary>Whether, at the last discovery, the resource ran something that only the stop commands of its units can end.</summary>
+    public bool HasExternalWorkload => _hasExternalWorkload;
 
     public bool IsFrozenWhole => FindCgroupsToFreeze() is [_, ..] groups && groups.All(static group => group.IsFrozen);
 
@@ -42,6 +46,7 @@ internal sealed class UnitSet(ManagedUnits managed, ServiceCommandRunner command
         }
 
         _members = [.. found];
+        _hasExternalWorkload = Own.Any(static unit => unit is { IsAtRest: false, SurvivesKill: true });
         return true;
     }
 

@@ -5,7 +5,7 @@ using Membership.Linux;
 namespace Membership.Keeper.Watchdog;
 
 /// <summary>A Linux watchdog device (Documentation/watchdog/watchdog-api.rst). This is the only class that accesses one.</summary>
-internal sealed unsafe partial class KernelWatchdog : IWatchdog
+internal sealed unsafe class KernelWatchdog : IWatchdog
 {
     private const nuint GetSupportIoctl = 0x80285700;
     private const nuint SetTimeoutIoctl = 0xC0045706;
@@ -30,7 +30,7 @@ internal sealed unsafe partial class KernelWatchdog : IWatchdog
         get
         {
             int seconds;
-            return Ioctl(Descriptor, GetTimeoutIoctl, &seconds) == 0 ? TimeSpan.FromSeconds(seconds) : null;
+            return FileCalls.Ioctl(Descriptor, GetTimeoutIoctl, &seconds) == 0 ? TimeSpan.FromSeconds(seconds) : null;
         }
     }
 
@@ -39,7 +39,7 @@ internal sealed unsafe partial class KernelWatchdog : IWatchdog
         get
         {
             int seconds;
-            return Ioctl(Descriptor, GetPretimeoutIoctl, &seconds) == 0 ? TimeSpan.FromSeconds(Math.Max(seconds, 0)) : TimeSpan.Zero;
+            return FileCalls.Ioctl(Descriptor, GetPretimeoutIoctl, &seconds) == 0 ? TimeSpan.FromSeconds(Math.Max(seconds, 0)) : TimeSpan.Zero;
         }
     }
 
@@ -49,7 +49,7 @@ internal sealed unsafe partial class KernelWatchdog : IWatchdog
     {
         var path = new FileInfo($"/proc/self/fd/{descriptor}").LinkTarget ?? "?";
         DriverCapabilities support;
-        if (Ioctl(descriptor, GetSupportIoctl, &support) == 0) return new KernelWatchdog(descriptor, ReadTraits(support, path));
+        if (FileCalls.Ioctl(descriptor, GetSupportIoctl, &support) == 0) return new KernelWatchdog(descriptor, ReadTraits(support, path));
         var errno = Libc.Errno;
         _ = Libc.Close(descriptor);
         throw new ResourceException($"{path} is not a watchdog device: {Libc.Describe(errno)}");
@@ -58,13 +58,13 @@ internal sealed unsafe partial class KernelWatchdog : IWatchdog
     public bool TrySetTimeout(TimeSpan timeout)
     {
         var seconds = (int)timeout.TotalSeconds;
-        return Ioctl(Descriptor, SetTimeoutIoctl, &seconds) == 0;
+        return FileCalls.Ioctl(Descriptor, SetTimeoutIoctl, &seconds) == 0;
     }
 
     public void DisablePretimeout()
     {
         var seconds = 0;
-        _ = Ioctl(Descriptor, SetPretimeoutIoctl, &seconds);
+        _ = FileCalls.Ioctl(Descriptor, SetPretimeoutIoctl, &seconds);
     }
 
     public bool Feed() => Write(KeepAliveByte);
@@ -93,7 +93,4 @@ internal sealed unsafe partial class KernelWatchdog : IWatchdog
         public uint FirmwareVersion;
         public fixed byte Identity[IdentityBytes];
     }
-
-    [LibraryImport("libc", EntryPoint = "ioctl", SetLastError = true)]
-    private static partial int Ioctl(int descriptor, nuint request, void* argument);
 }

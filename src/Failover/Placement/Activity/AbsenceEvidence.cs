@@ -62,10 +62,10 @@ internal static class AbsenceEvidence
         ExpireLeases(table);
     }
 
-    /// <summary>An instance's own grace has passed since its node's lease expired, so its keeper has killed it.</summary>
+    /// <summary>An instance's own grace or its stop limit has passed since its node's lease expired, so its keeper has ended it.</summary>
     public static void OnResourceGraceEnded(ActivityTable table, InstanceActivity instance, NodeId node)
     {
-        if (instance.FindDoubt(node, DoubtCause.LostGrant) is not { Terms.Kind: LeaseExpiryKind.Timed } doubt) return;
+        if (instance.FindDoubt(node, DoubtCause.LostGrant) is not { Terms.IsTimed: true } doubt) return;
         instance.SetDoubt(doubt with { Terms = default });
         ExpireLeases(table, instance);
     }

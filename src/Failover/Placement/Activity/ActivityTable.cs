@@ -107,6 +107,7 @@ internal sealed class ActivityTable(NodeEvidence nodes)
         (instance.Traits, instance.IsRemoved) = (traits, false);
         _removed.Remove(instance);
         instance.IsForgotten = false;
+        if (isUnknown || !traits.AwaitsProtection) instance.ProbedInView = [];
         if (traits is { IsExclusive: true, CanProbe: true }) instance.ExpectDoubts(nodes.AllNodes.Length);
         OnClaimsChanged();
         if (isRedefined && ClaimEvidence.OnRedefined(instance, earlier)) ProbeEvidence.EndDoubtsOfHolders(instance);

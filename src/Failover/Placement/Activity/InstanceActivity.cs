@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Runtime.InteropServices;
 using Membership.Links;
 using Membership.ResourceTypes;
@@ -44,6 +45,9 @@ internal sealed class InstanceActivity(string name, InstanceTraits traits)
 
     /// <summary>The definition of the outdated grants; null if none of them can be left.</summary>
     public EarlierDefinition? Earlier { get; set; }
+
+    /// <summary>The members that have reported in this view that a probe found no copy. Not serialized.</summary>
+    public ImmutableHashSet<NodeId> ProbedInView { get; set; } = [];
 
     public string Resource => Traits.Resource ?? name;
 
@@ -154,6 +158,7 @@ internal sealed class InstanceActivity(string name, InstanceTraits traits)
             OutdatedThrough = OutdatedThrough,
             ResolvedClaims = ResolvedClaims,
             Earlier = Earlier,
+            ProbedInView = ProbedInView,
         };
         copy._grants.AddRange(_grants);
         copy._doubts.AddRange(_doubts);

@@ -9,6 +9,9 @@ internal sealed record InstanceTraits
     /// <summary>The instance must never run on two nodes, even if one of them has lost its lease.</summary>
     public bool IsExclusive { get; init; }
 
+    /// <inheritdoc cref="ResourceSpec.AwaitsProtection"/>
+    public bool AwaitsProtection { get; init; }
+
     /// <summary>Both partitions of a two-node cluster may run the instance.</summary>
     public bool ServesBothPartitions { get; init; }
 

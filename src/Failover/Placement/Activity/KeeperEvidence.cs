@@ -1,4 +1,5 @@
 using Membership.Links;
+using Membership.Quorum;
 
 namespace Membership.Failover.Activity;
 
@@ -104,6 +105,7 @@ internal static class KeeperEvidence
         if (session <= known.Session) return;
         RecordIdentity(table, node, known with { Session = session });
         var names = held.Select(static resource => resource.Name).ToHashSet();
+        var expected = names.Where(name => table.Find(name)?.HasDoubt(node, DoubtCause.LostGrant) == true).ToHashSet();
         foreach (var instance in table.Instances)
         {
             EndDoubtsOfSilence(instance, each => each == node);
@@ -116,7 +118,8 @@ internal static class KeeperEvidence
 
         foreach (var resource in held)
         {
-            if (table.Find(resource.Name) is { } instance) Restore(table, instance, resource with { Node = node });
+            if (table.Find(resource.Name) is { } instance)
+                Restore(table, instance, resource with { Node = node }, wasExpected: expected.Contains(resource.Name));
         }
     }
 
@@ -137,13 +140,16 @@ internal static class KeeperEvidence
     /// Records a grant that a keeper holds. This makes no new grant: the safety rule allowed it once, and the table has lost sight of it
     /// since. A grant that the table already has prevails over it, and so does a later one that is lost.
     /// </summary>
-    public static void Restore(ActivityTable table, InstanceActivity instance, HeldResource held)
+    /// <param name="wasExpected">The table had a lost grant for the node. If not, any later grant of an exclusive instance prevails.</param>
+    public static void Restore(ActivityTable table, InstanceActivity instance, HeldResource held, bool wasExpected)
     {
         var (node, number) = (held.Node, held.StartNumber);
         if (instance.FindGrant(node) is not { } known || known.Number < number)
         {
             var hasRival = instance.Grants.Any(other => other.Node != node && !other.IsSuperseded);
-            var isOvertaken = number < instance.LastGrantNumber && instance.Doubts.Any(static doubt => doubt.Cause == DoubtCause.LostGrant);
+            var isWrittenOff = !wasExpected && instance.Traits.IsExclusive && table.ProtocolVersion >= ProtocolFeatures.WrittenOffGrants;
+            var isOvertaken = number < instance.LastGrantNumber
+                && (isWrittenOff || instance.Doubts.Any(static doubt => doubt.Cause == DoubtCause.LostGrant));
             var isSuperseded = !instance.Traits.ServesBothPartitions && (hasRival || isOvertaken);
             var phase = isSuperseded ? GrantPhase.Stopping : GrantPhase.Starting;
             var grant = new Grant(node, number, phase, held.IsExclusive ?? instance.Traits.IsExclusive);

@@ -23,6 +23,7 @@ internal static class ProbeEvidence
         foreach (var name in report.Inactive)
         {
             if (table.Find(name) is not { } instance) continue;
+            if (instance.Traits.AwaitsProtection) instance.ProbedInView = instance.ProbedInView.Add(node);
             EndIfProbedSince(table, instance, node, DoubtCause.Unmanaged, report.BeganAt);
             if (isFinal || !instance.IsHeld) EndIfProbedSince(table, instance, node, DoubtCause.NotProbed, report.BeganAt);
         }
@@ -110,7 +111,7 @@ internal static class ProbeEvidence
         && nodes.AllNodes.AsSpan().BinarySearch(node) >= 0 && !nodes.RunsNoResources(node);
 
     /// <summary>Returns true if the node's keeper answers for whatever copy of the current definition runs on its host.</summary>
-    private static bool IsRunUnderGrant(InstanceActivity instance, NodeId node) =>
+    public static bool IsRunUnderGrant(InstanceActivity instance, NodeId node) =>
         instance.FindGrant(node) is { HasRun: true } grant && !instance.IsOutdated(grant);
 
     /// <summary>

@@ -59,6 +59,7 @@ internal sealed class ViewReconciliation
         foreach (var instance in _table.Instances)
         {
             instance.IsReleasedInView &= keepsReleases;
+            instance.ProbedInView = [];
             ReconcileGrants(instance, [.. held[instance.Name]], complete, started);
             DoubtNodesThatMayHaveActed(instance);
             RequireProbes(instance, started);
@@ -182,9 +183,10 @@ internal sealed class ViewReconciliation
             LoseGrant(instance, grant.Node, grant.IsExclusiveInKeeper, grant.Terms);
         }
 
+        var expected = instance.GetNodesInDoubt(DoubtCause.LostGrant);
         if (instance.Doubts.Count > 0) KeeperEvidence.EndDoubtsOfSilence(instance, complete.Contains);
         foreach (var resource in held.OrderByDescending(static resource => resource.StartNumber))
-            KeeperEvidence.Restore(_table, instance, resource);
+            KeeperEvidence.Restore(_table, instance, resource, wasExpected: expected.Contains(resource.Node));
     }
 
     private void LoseGrant(InstanceActivity instance, NodeId node, bool isExclusiveInKeeper, LeaseExpiryTerms terms = default)

@@ -47,8 +47,14 @@ public sealed class DecisionLog
         }
     }
 
-    /// <summary>Records the resources of this node's configuration file.</summary>
+    /// <summary>Records the resources of this node's configuration file, as each supported protocol version understands them.</summary>
     public void RecordConfiguration(IReadOnlyList<ResourceSpec> resources)
+    {
+        AddConfiguration(ResourceSpec.ForVersion(resources, ProtocolVersions.Oldest));
+        AddConfiguration(resources);
+    }
+
+    private void AddConfiguration(IReadOnlyList<ResourceSpec> resources)
     {
         var digest = ResourceSpecCodec.Digest(resources);
         if (!Configurations.TryAdd(digest, resources)) return;

@@ -46,6 +46,11 @@ internal sealed class WaitSentences(NodeEvidence nodes, FencingPolicy fencing, W
             DoubtCause.LostGrant when doubt.Terms.Kind == LeaseExpiryKind.Timed && !FencingPolicy.NeedsProof(nodes, instance, doubt) => new(
                 ReasonCodes.AwaitsGrace,
                 $"it was on node {node}, where it may still run; {then} when its own grace has passed or that node is known to be off"),
+            DoubtCause.LostGrant when doubt.Terms.Kind == LeaseExpiryKind.Stopping
+                && !FencingPolicy.NeedsProof(nodes, instance, doubt) => new(
+                ReasonCodes.AwaitsStopLimit,
+                $"it was on node {node}, where only its stop commands can end it; {then} when its stop limit of "
+                + $"{doubt.Terms.Grace.TotalSeconds:F0} s has passed or that node is known to be off"),
             DoubtCause.LostGrant when doubt.Terms.Kind == LeaseExpiryKind.Awaited
                 && !FencingPolicy.NeedsProof(nodes, instance, doubt) => new(
                 ReasonCodes.AwaitsGrace,

@@ -195,7 +195,7 @@ internal sealed class FencingPolicy(FencingState state, ActivityTable activity, 
 
     private bool IsInGrace(NodeId node) =>
         demand.Waiting.Any(instance =>
-            instance.FindDoubt(node, DoubtCause.LostGrant)?.Terms.Kind is LeaseExpiryKind.Awaited or LeaseExpiryKind.Timed);
+            instance.FindDoubt(node, DoubtCause.LostGrant)?.Terms is { Kind: LeaseExpiryKind.Awaited } or { IsTimed: true });
 
     private bool CanConflict(InstanceActivity instance, NodeId node) =>
         instance.Traits.MayRunOn(node) || (!instance.IsReleasedInView && demand.Waiting.Contains(instance));

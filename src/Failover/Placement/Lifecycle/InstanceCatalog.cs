@@ -79,6 +79,7 @@ internal sealed class InstanceCatalog(ActivityTable activity)
     public static InstanceTraits GetTraits(ResourceSpec spec) => new()
     {
         IsExclusive = spec.Exclusive,
+        AwaitsProtection = spec.AwaitsProtection,
         ServesBothPartitions = spec.ServesBothPartitions,
         CanProbe = spec.CanProbe,
         IsRunByKeeper = !spec.Capabilities.RunsInClient,
@@ -99,9 +100,12 @@ internal sealed class InstanceCatalog(ActivityTable activity)
     {
         var succession = new Succession(this);
         List<(ResourceSpec, InstanceRecord)> next = [];
-        foreach (var spec in resources)
+        var names = resources.Select(static spec => spec.Name).ToHashSet();
+        var dropped = Array.FindAll(_entries, entry => !names.Contains(entry.Name));
+        foreach (var configured in resources)
         {
-            var before = Find(spec.Name);
+            var before = Find(configured.Name);
+            var spec = DefaultProtection.Admit(configured, before ?? Array.Find(dropped, each => each.Spec.IsRenamedAs(configured)));
             var isRedefined = before is not null && IsRedefined(before, spec);
             if (isRedefined && before is { Holder: null }) InstanceEvents.OnResetFailures(this, before);
             if (before is not null) CheckTrials.OnConfigured(before, spec, isRedefined);
@@ -110,8 +114,7 @@ internal sealed class InstanceCatalog(ActivityTable activity)
             next.Add((spec, before?.Record ?? new InstanceRecord { IsStopped = IsStoppedEverywhere(spec.ConfiguredName) }));
         }
 
-        var names = resources.Select(static spec => spec.Name).ToHashSet();
-        foreach (var entry in _entries.Where(entry => !names.Contains(entry.Name)))
+        foreach (var entry in dropped)
         {
             activity.MarkRemoved(entry.Activity);
             next.Add((entry.Spec, entry.Record));

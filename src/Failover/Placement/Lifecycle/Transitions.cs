@@ -52,6 +52,7 @@ internal sealed class Transitions
     public static long Advance(InstanceCatalog catalog, Candidate[] members)
     {
         catalog.DropInactiveRemovedInstances();
+        DefaultProtection.Advance(catalog);
         CopySets.DropStaleRequests(catalog);
         ChooseSurvivors(catalog);
         ClaimEvidence.DropEndedDefinitions(catalog.Activity);

@@ -14,6 +14,9 @@ internal sealed class EntryLeaseExpiry
     /// <summary>The terms that cover whichever policy the keeper has.</summary>
     public LeaseExpiryTerms TermsInKeeper => Sent.RequiredTerms.Union(Confirmed.RequiredTerms);
 
+    /// <summary>The time that the stop may take, if the keeper can neither freeze nor kill the workload. Otherwise zero.</summary>
+    public TimeSpan ExternalStopLimit { get; set; }
+
     /// <summary>The position at which this node set the grant's terms in this view; null if it has not.</summary>
     public LogPosition? TermsSetAt { get; set; }
 

@@ -16,6 +16,9 @@ internal sealed class KeeperEntry(ulong startNumber, bool? isExclusive)
     /// <summary>The keeper has been told to stop the resource.</summary>
     public bool IsStopping { get; set; }
 
+    /// <summary>The keeper has been told to kill the resource, because another node has taken it over.</summary>
+    public bool IsSuperseded { get; set; }
+
     /// <summary>The keeper has been told to end the run without a stop.</summary>
     public bool IsAbandoned { get; set; }
 

@@ -31,6 +31,7 @@ internal sealed class KeeperReconciler(LocalContext context, KeeperTracker keepe
         startCheck.ForgetEndedGrants();
         foreach (var name in _unmanagedToStop) StopUnmanaged(name, effects);
         _unmanagedToStop.Clear();
+        foreach (var name in context.Table.ListSuperseded(context.Self)) KillSuperseded(name, effects);
         HashSet<string> wanted = new(StringComparer.Ordinal);
         foreach (var instance in instances)
         {
@@ -117,7 +118,13 @@ internal sealed class KeeperReconciler(LocalContext context, KeeperTracker keepe
             // The service keeps its policy, and the keeper would confirm one that is on its way under the former name.
             if (former.LeaseExpiry.Sent != former.LeaseExpiry.Confirmed) return;
             var (sent, unprovenAt) = (former.LeaseExpiry.Sent, former.LeaseExpiry.UnprovenAt);
-            expiry = new EntryLeaseExpiry { Sent = sent, Confirmed = sent, UnprovenAt = unprovenAt };
+            expiry = new EntryLeaseExpiry
+            {
+                Sent = sent,
+                Confirmed = sent,
+                UnprovenAt = unprovenAt,
+                ExternalStopLimit = former.LeaseExpiry.ExternalStopLimit,
+            };
         }
 
         keeper.Add(instance.Name, new KeeperEntry(grant.StartNumber, isExclusive)
@@ -200,6 +207,14 @@ internal sealed class KeeperReconciler(LocalContext context, KeeperTracker keepe
         if (context.FindInstance(name) is not { IsUnmanagedHere: true, Grant: null, Spec: var spec }) return;
         if (context.Table.ListDependents(name, context.Self).Any(keeper.Entries.ContainsKey)) return;
         effects.Keeper.Send(new KeeperCommand.StopUnmanaged(new(name, spec.Type, spec.Settings), (long)spec.StopTimeout.TotalMilliseconds));
+    }
+
+    /// <summary>Waits for no dependent, and also cuts an orderly stop short (invariant I122).</summary>
+    private void KillSuperseded(string name, IFailoverEffects effects)
+    {
+        if (keeper.Entries.GetValueOrDefault(name) is not { IsSuperseded: false, IsAbandoned: false } entry) return;
+        (entry.IsSuperseded, entry.IsStopping) = (true, true);
+        effects.Keeper.Send(new KeeperCommand.Stop(name, entry.StartNumber, StopTimeoutMs: 0) { IsSuperseded = true });
     }
 
     private static void Abandon(string name, KeeperEntry entry, IFailoverEffects effects)

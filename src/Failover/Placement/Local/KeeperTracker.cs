@@ -85,6 +85,7 @@ internal sealed class KeeperTracker(LocalContext context, KeeperState initialSta
             {
                 Sent = resource.Policy,
                 Confirmed = resource.Policy,
+                ExternalStopLimit = resource.ExternalStopLimit,
                 UnprovenAt = known is null ? Instant.Never : known.LeaseExpiry.UnprovenAt,
             };
             var entry = new KeeperEntry(resource.StartNumber, resource.IsExclusive)

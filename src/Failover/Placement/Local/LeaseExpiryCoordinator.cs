@@ -1,4 +1,5 @@
 using Membership.Failover.Lifecycle;
+using Membership.Quorum;
 
 namespace Membership.Failover.Local;
 
@@ -34,6 +35,12 @@ internal sealed class LeaseExpiryCoordinator(LocalContext context, KeeperTracker
         context.HasChanged = true;
     }
 
+    public void OnExternalWorkload(KeeperEvent.ExternalWorkload workload)
+    {
+        keeper.Find(workload.Name, workload.StartNumber)?.LeaseExpiry.ExternalStopLimit = TimeSpan.FromMilliseconds(workload.StopLimitMs);
+        context.HasChanged = true;
+    }
+
     /// <summary>Takes the next step for each instance. The keeper must be known and connected.</summary>
     public void Settle(IReadOnlyList<InstanceView> instances, IFailoverEffects effects)
     {
@@ -58,7 +65,7 @@ internal sealed class LeaseExpiryCoordinator(LocalContext context, KeeperTracker
                 effects.Keeper.Send(new KeeperCommand.SetExpiryPolicy(instance.Name, grant.StartNumber, plan.Policy));
             }
 
-            var terms = plan.Terms.Union(expiry.TermsInKeeper);
+            var terms = AddStopLimit(plan.Terms.Union(expiry.TermsInKeeper), instance.Spec, expiry.ExternalStopLimit);
             var awaitsDisks = expiry.TermsSetAt is null && !expiry.TermsInKeeper.Covers(plan.Policy.RequiredTerms);
             if (terms != grant.Terms || awaitsDisks) changes.Add(new GrantTerms(instance.Name, grant.StartNumber, terms));
         }
@@ -67,6 +74,13 @@ internal sealed class LeaseExpiryCoordinator(LocalContext context, KeeperTracker
         _isChangeInFlight = true;
         effects.Submit(new Operation.TermsChanged(changes));
     }
+
+    /// <summary>The stop of an external workload only begins when its lease or its own grace ends (invariant I123).</summary>
+    private LeaseExpiryTerms AddStopLimit(LeaseExpiryTerms terms, ResourceSpec spec, TimeSpan limit) =>
+        limit > TimeSpan.Zero && !terms.IsGuarded && spec is { Exclusive: false, ServesBothPartitions: false, CopyOf: null }
+        && context.ProtocolVersion >= ProtocolFeatures.StopLimitTerms
+            ? terms.Union(LeaseExpiryTerms.Create(LeaseExpiryKind.Stopping, terms.IsTimed ? terms.Grace + limit : limit))
+            : terms;
 
     /// <summary>A change in flight may weaken the terms that the table has now.</summary>
     private bool MaySend(in InstanceView instance, LocalGrant grant, EntryLeaseExpiry expiry, LeaseExpiryPolicy policy) =>

@@ -15,6 +15,7 @@ internal sealed class ProbeCandidate(ResourceSpec spec)
     private bool _isDueNow = true;
     private bool _isInTable;
     private bool _isOnHold;
+    private bool _awaitsSurplusProbe;
     private Instant _lastProbeAt;
     private LogPosition _lastProbePosition;
     private Instant _retryAt = Instant.Never;
@@ -77,6 +78,8 @@ internal sealed class ProbeCandidate(ResourceSpec spec)
 
         // A copy that was found before the table had the resource has not been reported.
         _isDueNow |= IsActive && instance is not null && !_isInTable;
+        _isDueNow |= !_awaitsSurplusProbe && instance is { AwaitsSurplusProbe: true };
+        _awaitsSurplusProbe = instance is { AwaitsSurplusProbe: true };
         (Spec, IsInKeeper, _isInTable) = (current, isInKeeper, instance is not null);
         (_isOnHold, WantedFrom) = (instance is { IsHeld: true }, instance?.ProbeWantedFrom);
     }
@@ -125,7 +128,7 @@ internal sealed class ProbeCandidate(ResourceSpec spec)
     public bool TryReport(in InstanceView instance, LogPosition beganAt)
     {
         var mayEndDoubt = instance is { ProbeWantedFrom: not null, IsHeld: false };
-        if (!IsActive) return instance.IsUnmanagedHere || mayEndDoubt;
+        if (!IsActive) return instance.IsUnmanagedHere || mayEndDoubt || instance.AwaitsSurplusProbe;
         if (instance.IsUnmanagedHere && (!mayEndDoubt || _reportedActiveFor == instance.ProbeWantedFrom)) return false;
 
         // A probe that began before the doubt arose does not answer it.

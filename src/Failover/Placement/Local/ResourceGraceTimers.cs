@@ -4,7 +4,7 @@ using Membership.Replication;
 
 namespace Membership.Failover.Local;
 
-/// <summary>Ends each lost grant with timed terms once its keeper must have killed the instance (invariant I96).</summary>
+/// <summary>Ends each lost grant with timed terms once its keeper must have ended the instance (invariants I96 and I123).</summary>
 /// <remarks>Each view starts the timers again, because the grant's node may have had a lease in between.</remarks>
 internal sealed class ResourceGraceTimers(LocalContext context)
 {
@@ -31,7 +31,7 @@ internal sealed class ResourceGraceTimers(LocalContext context)
             if (!nodes.IsClear && !(nodes.IsParted && instance.Traits.ServesBothPartitions)) continue;
             foreach (var doubt in instance.Doubts)
             {
-                if (doubt.Terms.Kind != LeaseExpiryKind.Timed || nodes.RestartLeases.ContainsKey(doubt.Node)) continue;
+                if (!doubt.Terms.IsTimed || nodes.RestartLeases.ContainsKey(doubt.Node)) continue;
                 var wait = ReplicationOptions.GetLeaseExpiryWait(doubt.Terms.Grace);
                 yield return (new Operation.ResourceGraceEnded(instance.Name, doubt.Node, nodes.ViewBeganAt), wait);
             }

@@ -49,7 +49,8 @@ internal sealed class TroubleReporter(LocalContext context)
         _unreported.Clear();
     }
 
-    private bool FencesOnStopFailure(string name) => context.OwnResources.Any(spec => spec.Name == name && spec.FencesOnStopFailure);
+    private bool FencesOnStopFailure(string name) => context.OwnResources.FirstOrDefault(spec => spec.Name == name) is { } own
+        && (context.FindInstance(name) is { Spec.AwaitsProtection: true } ? own.WithoutDefaultProtection() : own).FencesOnStopFailure;
 
     private void RetryRestored(IFailoverEffects effects)
     {

@@ -82,6 +82,9 @@ internal sealed class WaitOutlooks(
         {
             LeaseExpiryKind.Awaited => ForGrace(node),
             LeaseExpiryKind.Timed => Within(LeaseWait + ReplicationOptions.GetLeaseExpiryWait(terms.Grace), new Wait(WaitStep.Grace, node)),
+            LeaseExpiryKind.Stopping => Within(
+                LeaseWait + ReplicationOptions.GetLeaseExpiryWait(terms.Grace), new Wait(WaitStep.StopLimit, node, name),
+                new Remedy(RemedyKind.ConfirmDown, node)),
             _ => Within(LeaseWait, new Wait(WaitStep.Leases)),
         };
         if (!nodes.IsMember(node)) return new Outlook.Needs([.. Remedy.BringBack(node), new(RemedyKind.ConfirmDown, node)]);

@@ -206,6 +206,17 @@ internal sealed class ResourceTable(TableState state, Dictionary<ulong, IReadOnl
             ? new DependencyGraph(Catalog).ListDependents(entry, node).Select(static edge => edge.Other.Name)
             : [];
 
+    /// <summary>Returns the instances that must be killed on a node, because they or their storage have been taken over.</summary>
+    /// <remarks>The others have nothing to kill, or have data of their own and step down by their own rules.</remarks>
+    public IEnumerable<string> ListSuperseded(NodeId node) =>
+        from entry in Catalog.Entries
+        where entry.Activity.FindGrant(node) is { IsSuperseded: true }
+        from each in entry.Spec is { Exclusive: true, MayBeMount: true }
+            ? new DependencyGraph(Catalog).CollectDependents(entry, node, EdgeKind.Uses)
+            : [entry]
+        where each.Spec is { ServesBothPartitions: false, Replication: null } and ({ Capabilities.IsService: true } or { MayBeMount: true })
+        select each.Name;
+
     /// <summary>Returns the members of an instance's set that precede it.</summary>
     public IEnumerable<ResourceSpec> ListEarlierMembersOfSet(string name) =>
         Catalog.Find(name)?.Instance.Leader?.Set.TakeWhile(member => member.Name != name).Select(static member => member.Spec) ?? [];
@@ -300,6 +311,7 @@ internal sealed class ResourceTable(TableState state, Dictionary<ulong, IReadOnl
     }.Build() with
     {
         ConfigurationDigest = state.Digest,
+        ProtocolVersion = Activity.ProtocolVersion,
         Members = [.. state.Members.Keys],
         Standby = [.. state.Standby],
         NodesWithUnknownCommands = [.. state.History.UnknownFrom],
@@ -366,6 +378,7 @@ internal sealed class ResourceTable(TableState state, Dictionary<ulong, IReadOnl
             MayFailBack = entry.IsRunning && entry.Holder == node && InstanceEvents.MayFailBack(Nodes, entry),
             IsUnmanagedHere = activity.HasDoubt(node, DoubtCause.Unmanaged),
             ProbeWantedFrom = ProbeEvidence.GetProbeWantedFrom(Activity, activity, node),
+            AwaitsSurplusProbe = DefaultProtection.AwaitsProbe(entry, node),
         };
     }
 

@@ -72,8 +72,9 @@ internal sealed class TableSimulation(ResourceTable table, QuorumState quorum)
     }
 
     /// <summary>Lets all members read a configuration, and everything come to rest.</summary>
-    public void Configure(IReadOnlyList<ResourceSpec> resources)
+    public void Configure(IReadOnlyList<ResourceSpec> file)
     {
+        var resources = ResourceSpec.ForVersion(file, State.Activity.ProtocolVersion);
         var digest = ResourceSpecCodec.Digest(resources);
         table.AddConfiguration(digest, resources);
         foreach (var (node, member) in State.Members.ToArray()) State.Members[node] = member with { Digest = digest };

@@ -5,6 +5,8 @@ internal sealed class ContainerDescriptor() : ResourceDescriptor<ContainerSettin
 {
     public override bool HasOutput => true;
 
+    public override bool IsService => true;
+
     public override bool CanProbe => true;
 
     public override bool CanAdopt => true;

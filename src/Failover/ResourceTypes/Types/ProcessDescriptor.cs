@@ -5,6 +5,8 @@ internal sealed class ProcessDescriptor() : ResourceDescriptor<ProcessSettings>(
 {
     public override bool HasOutput => true;
 
+    public override bool IsService => true;
+
     public override bool CanFreeze => true;
 
     public override string AddLocalFacts(string settings, LocalFacts facts) =>

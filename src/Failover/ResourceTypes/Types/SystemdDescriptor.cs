@@ -5,6 +5,8 @@ internal sealed class SystemdDescriptor() : ResourceDescriptor<SystemdSettings>(
 {
     public override bool HasOutput => true;
 
+    public override bool IsService => true;
+
     public override bool CanProbe => true;
 
     public override bool IsProbeCheap => true;

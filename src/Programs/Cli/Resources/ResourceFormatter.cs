@@ -120,6 +120,10 @@ internal sealed class ResourceFormatter(ResourceTable table)
         if (resource.UnmanagedOn.Count > 0)
             screen.AddLine(new StyledSpan(
                 $" {bar} running on {FormatNodes(resource.UnmanagedOn)}, where the cluster did not start it.", TextStyle.Warning));
+        if (resource.ProtectedByDefault)
+            screen.AddLine(new StyledSpan(resource.Exclusive
+                ? $" {bar} exclusive, because each of its nodes can be fenced."
+                : $" {bar} it becomes exclusive once each of its nodes is running, and has been found to have no second copy."));
         if (resource.AwaitedProbes.Count > 0)
             screen.AddLine(new StyledSpan($" {bar} not yet probed on {FormatNodes(resource.AwaitedProbes)}."));
         foreach (var finding in DescribeNotReady(resource.NotReady))

@@ -140,7 +140,7 @@ internal sealed class ConfigurationApi(
             && ring.Configuration.Active == file.VoterSet && ring.Configuration.Upcoming.Count == 0
             && file.Nodes.All(each => node.CurrentConfiguration.Value.FindNode(each.Id)?.Votes == each.Votes)
             && ring.RingState == Totem.TotemState.Operational
-            && (ring.Resources.ConfigurationDigest == file.ResourcesDigest || file.Resources.Count + ring.Resources.Resources.Count == 0);
+            && (file.HasResourcesOf(ring.Resources) || file.Resources.Count + ring.Resources.Resources.Count == 0);
     }
 
     private Proto.ConfigurationBundleContent ReadBundle(Proto.GetConfigurationBundleRequest request)

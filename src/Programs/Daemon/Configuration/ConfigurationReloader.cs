@@ -223,7 +223,9 @@ internal sealed class ConfigurationReloader(
     }
 
     private static ConfigurationError? CheckResources(ClusterConfiguration file, FailoverState state) =>
-        new ResourceChange(state, file.Resources).FindRefusal() is { } reason ? new(file.FilePath, 0, 0, "resources", reason) : null;
+        new ResourceChange(state, file.Resources, file.Protection).FindRefusal() is { } reason
+            ? new(file.FilePath, 0, 0, "resources", reason)
+            : null;
 
     private ConfigurationError? CheckWitnessChange(ClusterConfiguration file, List<NodeId> members) =>
         members.Count > 0 && QuorumImpact.CheckWitnessReplacement(file, Current.Value, members) is { } reason
@@ -233,20 +235,22 @@ internal sealed class ConfigurationReloader(
     /// <summary>Lists the differences in resources.</summary>
     private IEnumerable<Proto.ConfigurationDifference> ListDifferences(ClusterConfiguration file, FailoverState resources)
     {
-        if (resources.ConfigurationDigest == file.ResourcesDigest)
+        if (file.HasResourcesOf(resources))
             return ConfigurationDifferences.ComparePinnedStopTimeouts(Offered.Resources, file.Resources);
         var isKnown = resources.IsPrimary || resources.ConfigurationDigest != 0;
+        var offered = Offered.GetResourcesFor(resources);
         return ConfigurationDifferences.Compare(
             file,
-            isKnown ? [.. resources.Resources.Select(resource => WithLocalSettings(resource.Spec))] : Offered.Resources,
-            file.Resources);
+            isKnown ? [.. resources.Resources.Select(resource => WithLocalSettings(resource.Spec, offered))] : offered,
+            file.GetResourcesFor(resources));
     }
 
     /// <summary>Fills in the settings that are not replicated, which each node takes from its own file.</summary>
-    private ResourceSpec WithLocalSettings(ResourceSpec spec) =>
-        Offered.Resources.FirstOrDefault(each => each.Name == spec.Name) is { } own
+    private static ResourceSpec WithLocalSettings(ResourceSpec spec, IReadOnlyList<ResourceSpec> offered) =>
+        offered.FirstOrDefault(each => each.Name == spec.Name) is { } own
             ? spec with
             {
+                Exclusive = spec.Exclusive || spec.AwaitsProtection,
                 FencesOnStopFailure = own.FencesOnStopFailure,
                 MustNotFreeze = own.MustNotFreeze,
                 Grace = own.Grace,

@@ -68,6 +68,7 @@ internal sealed class OutlookMapper(Func<NodeId, string> nameOf, Instant now)
             WaitStep.Disks => $"the write to the disk of {node}",
             WaitStep.Leases => "the wait for the leases of absent nodes",
             WaitStep.Grace => $"the grace of {node}",
+            WaitStep.StopLimit => $"the time that {node} has to stop {name}",
             WaitStep.Watchdog => $"the wait for the watchdog of {node}",
             WaitStep.PowerQuery => $"the query of the fence devices of {node}",
             WaitStep.FencingDelay => $"the wait before the cluster fences {node}",

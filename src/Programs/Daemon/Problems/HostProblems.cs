@@ -146,8 +146,8 @@ internal static class HostProblems
                     ? $"Apply the change to the cluster, or discard it with `mbr config rollback {version} --overwrite`."
                     : "Apply the change to the cluster, or undo it.")
             { SuggestedCommand = "mbr config apply", NodeToRunCommandOn = self, MergeKey = state.PendingEdit ?? "" };
-        else if (facts.Resources?.State is { IsPrimary: true, ConfigurationDigest: not 0 and var section }
-            && state.OnDisk?.ResourcesDigest is { } fileDigest && fileDigest != section)
+        else if (facts.Resources?.State is { IsPrimary: true, ConfigurationDigest: not 0 } table
+            && state.OnDisk?.HasResourcesOf(table) == false)
             yield return KeeperProblems.CreateSectionMismatchProblem(self, state.HowToApply) with { MergeKey = "" };
         else if (state.IsReloadNeeded)
             yield return new Problem(

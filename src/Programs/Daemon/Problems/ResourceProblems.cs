@@ -75,7 +75,8 @@ internal static class ResourceProblems
         var runsElsewhereToo = resource.Owner is { } owner && !unwanted.Contains(owner);
         return new Problem(
             ProblemKind.UnmanagedInstance, name,
-            $"{name} is {(runsElsewhereToo ? "also " : "")}running on {nodes}, where the cluster did not start it.",
+            $"{name} is {(runsElsewhereToo ? "also " : "")}running on {nodes}, where the cluster did not start it."
+            + (resource.Spec.AwaitsProtection ? " It becomes exclusive once that has ended." : ""),
             $"Stop it on {nodes} and disable its automatic start there.")
         {
             SuggestedCommand = remedies.Describe(new Remedy(RemedyKind.StopUnmanaged, unwanted[0], name)).Command,

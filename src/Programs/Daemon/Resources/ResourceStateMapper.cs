@@ -137,6 +137,8 @@ internal sealed class ResourceStateMapper(CurrentConfiguration configuration, Qu
         Wanted = resource.Wanted?.Value ?? 0u,
         Stopped = resource.IsStopped,
         Held = resource.IsHeld,
+        Exclusive = resource.Spec.Exclusive,
+        ProtectedByDefault = resource.Spec.IsProtectedByDefault,
         HeldOn = resource.HeldOn?.Value ?? 0u,
         MovedTo = resource.MovedTo?.Value ?? 0u,
         Failures =

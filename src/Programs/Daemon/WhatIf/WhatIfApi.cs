@@ -111,7 +111,7 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceHistory resourceStat
             ? ProposedConfiguration.Parse(changed, node.CurrentConfiguration.Value, members)
             : null;
         List<string> notes = [.. scenario.Notes, .. file?.Notes ?? []];
-        var change = file is null ? null : new ResourceChange(known.State, file.Configuration.Resources);
+        var change = file is null ? null : new ResourceChange(known.State, file.Configuration.Resources, file.Configuration.Protection);
         if (file is not null
             && (DescribeRefusal(change) ?? TryApplyConfiguration(file, ref simulatedInput, ref decision)) is { } rejectionReason)
         {

@@ -25,6 +25,8 @@ internal sealed class ModelResource(NodeActor host, Run run) : IRunEffects
 
     public string? OverdueStopReason => null;
 
+    public TimeSpan? ExternalStopLimit => null;
+
     public bool IsFrozen => false;
 
     public bool WasThawed => false;
@@ -76,6 +78,8 @@ internal sealed class ModelResource(NodeActor host, Run run) : IRunEffects
     public void EndWait() => throw Unexpected();
 
     public void SetHold(bool isOnHold) => throw Unexpected();
+
+    public void OnSuperseded() => throw Unexpected();
 
     public bool TryFreeze() => throw Unexpected();
 

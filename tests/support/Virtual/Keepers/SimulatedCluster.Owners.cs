@@ -14,6 +14,9 @@ public sealed partial class SimulatedCluster
     /// <summary>Null if each resource is no more than its name.</summary>
     public IServiceModel? Services { get; set; }
 
+    /// <summary>The resources that survive a freeze and a kill. Only a stop ends them, and it takes their whole stop timeout.</summary>
+    public HashSet<string> ExternalWorkloads { get; } = [];
+
     internal UnmanagedCopyChecker UnmanagedCopyChecker => field ??= new UnmanagedCopyChecker(this);
 
     /// <summary>
@@ -23,6 +26,7 @@ public sealed partial class SimulatedCluster
     /// I57: no resource starts on a node that is about to be fenced.
     /// I79: no resource starts while another keeper lets it run without a lease under a guarded policy.
     /// I96: nor while another keeper lets it run under its own grace.
+    /// I123: nor while another keeper is still stopping its external workload.
     /// </summary>
     internal void CheckResourceStart(SimulatedHost host, ResourceSpec spec, ulong startNumber)
     {
@@ -32,7 +36,7 @@ public sealed partial class SimulatedCluster
             throw new InvariantViolationException(
                 "I57", $"node {host.Id} starts {spec.Name} ({startNumber:x}) while node {fencer.Id} is about to fence it");
         if (spec.Exclusive) UnmanagedCopyChecker.CheckStart(host, spec, startNumber);
-        foreach (var other in Hosts)
+        foreach (var other in Hosts.Where(static other => !other.IsSaved))
         {
             if (other != host && !spec.ServesBothPartitions && other.Keeper.GetLeaseExpiry(spec.Name) is { } until)
                 throw new InvariantViolationException(
@@ -45,6 +49,9 @@ public sealed partial class SimulatedCluster
             if (other != host && !spec.ServesBothPartitions && other.Keeper.RunsTimed(spec.Name))
                 throw new InvariantViolationException(
                     "I96", $"node {host.Id} starts {spec.Name} ({startNumber:x}) during its grace on node {other.Id}");
+            if (other != host && ExternalWorkloads.Contains(spec.Name) && other.Keeper.Processes.Find(spec.Name) is not null)
+                throw new InvariantViolationException(
+                    "I123", $"node {host.Id} starts {spec.Name} ({startNumber:x}) while node {other.Id} is still stopping it");
             if (spec.Exclusive && other.Keeper.Processes.Find(spec.Name) is { } process)
                 throw new InvariantViolationException(
                     "I51",

@@ -44,9 +44,13 @@ internal sealed class VirtualResource(SimulatedCluster world, SimulatedHost host
 
     public string? OverdueStopReason => null;
 
+    public TimeSpan? ExternalStopLimit => IsExternal ? service.Spec.StopTimeout : null;
+
     public bool IsFrozen => service.IsFrozen;
 
     public bool WasThawed => false;
+
+    private bool IsExternal => world.ExternalWorkloads.Contains(Name);
 
     private VirtualKeeper Keeper => host.Keeper;
 
@@ -117,15 +121,17 @@ internal sealed class VirtualResource(SimulatedCluster world, SimulatedHost host
 
     public void SetHold(bool isOnHold) { }   // a simulated process repairs nothing by itself
 
+    public void OnSuperseded() => world.WriteTraceLine(host, $"learns that {service} is superseded");
+
     public void Kill()
     {
-        if (service.IsHung) return;
+        if (service.IsHung || IsExternal) return;
         if (HasProcess) Keeper.KilledProcessCount++;
         Keeper.Processes.Remove(service.Number);
         Complete(SlowAction.Stop, new RunEvent.Stopped());
     }
 
-    public bool TryFreeze() => service.IsFrozen = true;
+    public bool TryFreeze() => service.IsFrozen = !IsExternal;
 
     public void Thaw()
     {
@@ -224,7 +230,8 @@ internal sealed class VirtualResource(SimulatedCluster world, SimulatedHost host
             return;
         }
 
-        var duration = DrawDelay(world.KeeperTiming?.MaxStopTime);
+        var duration = (long?)ExternalStopLimit?.TotalNanoseconds ?? (run.Descriptor.IsService ? host.SlowStopTime : null)
+            ?? DrawDelay(world.KeeperTiming?.MaxStopTime);
         world.WriteTraceLine(host, $"stops {service}, which takes {duration / 1_000_000} ms");
         Keeper.EndProcessAfter(duration, service);
     }

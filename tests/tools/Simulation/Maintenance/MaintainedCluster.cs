@@ -80,6 +80,15 @@ internal sealed class MaintainedCluster
         foreach (var host in Hosts) host.ReloadResources(file);
     }
 
+    public void Isolate(SimulatedHost host)
+    {
+        foreach (var other in Hosts.Where(each => each != host))
+        {
+            _world.Network.ChangeLinkBlockCount(host.NodeIndex, other.NodeIndex, 0, 1);
+            _world.Network.ChangeLinkBlockCount(other.NodeIndex, host.NodeIndex, 0, 1);
+        }
+    }
+
     public void StopDaemon(SimulatedHost host)
     {
         host.StopCleanly();

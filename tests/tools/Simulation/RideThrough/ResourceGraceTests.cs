@@ -22,7 +22,7 @@ public sealed class ResourceGraceTests
     {
         var owner = Start();
 
-        Isolate(owner);
+        _cluster.Isolate(owner);
         _cluster.Wait(15 * Second);
         _cluster.World.Network.HealAll();
 
@@ -39,7 +39,7 @@ public sealed class ResourceGraceTests
         var owner = Start();
         var others = _cluster.Hosts.Where(host => host != owner).ToList();
 
-        Isolate(owner);
+        _cluster.Isolate(owner);
         if (othersRestart)
         {
             others.ForEach(static host => host.LosePower());
@@ -82,17 +82,8 @@ public sealed class ResourceGraceTests
     private void AssertKilledWithLease(SimulatedHost owner)
     {
         Assert.True(owner.RunsService(Script));
-        Isolate(owner);
+        _cluster.Isolate(owner);
         _cluster.Wait(2 * Second);
         Assert.False(owner.RunsService(Script));
-    }
-
-    private void Isolate(SimulatedHost owner)
-    {
-        foreach (var other in _cluster.Hosts.Where(host => host != owner))
-        {
-            _cluster.World.Network.ChangeLinkBlockCount(owner.NodeIndex, other.NodeIndex, 0, 1);
-            _cluster.World.Network.ChangeLinkBlockCount(other.NodeIndex, owner.NodeIndex, 0, 1);
-        }
     }
 }

@@ -19,7 +19,8 @@ internal static class ProbeImpact
     {
         if (!state.IsPrimary) return "";
         var absent = file.Nodes.Where(node => !running.Contains(node.Id) && !state.ConfirmedDown.Contains(node.Id)).ToList();
-        var waiting = file.Resources.Where(spec => NeedsNewProbe(spec, state) && absent.Exists(node => spec.MayRunOn(node.Id))).ToList();
+        var waiting = file.GetResourcesFor(state)
+            .Where(spec => NeedsNewProbe(spec, state) && absent.Exists(node => spec.MayRunOn(node.Id))).ToList();
         if (waiting.Count == 0) return "";
         var awaited = absent.Where(node => waiting.Exists(spec => spec.MayRunOn(node.Id))).Select(static node => node.Name).ToList();
         var nodes = NameListFormatter.Join(awaited);
@@ -34,6 +35,7 @@ internal static class ProbeImpact
 
     private static bool NeedsNewProbe(ResourceSpec spec, FailoverState state) =>
         spec is { Exclusive: true, CanProbe: true }
+        && !(spec.IsProtectedByDefault && state.Resources.Any(active => !active.Spec.Exclusive && active.Spec.Name == spec.Name))
         && !state.Resources.Any(active =>
             active is { IsRemoved: false, Spec.Exclusive: true }
             && ((active.Spec.Type, active.Spec.Settings) == (spec.Type, spec.Settings)

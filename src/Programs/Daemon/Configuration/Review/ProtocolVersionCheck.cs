@@ -9,7 +9,9 @@ namespace Membership.Daemon.Configuration.Review;
 internal sealed class ProtocolVersionCheck(params (uint Version, Func<ClusterConfiguration, string?> Find)[] settings)
 {
     /// <summary>The check of the settings that this release has added. Each new key that the previous release refuses gets a row.</summary>
-    public static ProtocolVersionCheck OfThisRelease { get; } = new();
+    public static ProtocolVersionCheck OfThisRelease { get; } = new(
+        (ProtocolFeatures.ProtectedServices, static file =>
+            file.Protection.InPair is [var name, ..] ? $"resources.{name} without exclusive: true" : null));
 
     /// <param name="loaded">The file as it was last loaded. A setting that it uses already is not refused.</param>
     public ConfigurationError? Check(

@@ -1,3 +1,4 @@
+using Membership.Configuration;
 using Membership.Failover;
 using Membership.Links;
 using Membership.Quorum;
@@ -11,9 +12,11 @@ internal sealed class ResourceChange
     private readonly IReadOnlyList<ResourceSpec> _next;
     private readonly List<ResourceStatus> _removed;
     private readonly FailoverState _state;
+    private readonly ProtectionChange _protection;
 
-    public ResourceChange(FailoverState state, IReadOnlyList<ResourceSpec> next)
+    public ResourceChange(FailoverState state, IReadOnlyList<ResourceSpec> resources, ServiceProtection? protection = null)
     {
+        var next = ResourceSpec.ForVersion(resources, state.ProtocolVersion);
         (_active, _next) = (state.IsPrimary ? [.. state.Resources.Where(static each => !each.IsRemoved)] : [], next);
         _state = state;
         _removed = [.. _active.ExceptBy(next.Select(static spec => spec.Name), static each => each.Spec.Name)];
@@ -23,6 +26,11 @@ internal sealed class ResourceChange
             _removed.Remove(former);
             NewNames.Add(former.Spec.Name, added.Name);
         }
+
+        var before = _active.ToDictionary(each => NewNames.GetValueOrDefault(each.Spec.Name, each.Spec.Name), static each => each.Spec);
+        _protection = new ProtectionChange(
+            protection ?? ServiceProtection.None,
+            [.. from spec in next where spec.Capabilities.IsService select (before.GetValueOrDefault(spec.Name), spec)]);
     }
 
     /// <summary>The new name of each resource that is only renamed.</summary>
@@ -54,6 +62,8 @@ internal sealed class ResourceChange
                     + $"Run `mbr resource release {name}` first, or remove both.";
         }
 
+        if (_protection.FindRefusal() is { } unprotected) return unprotected;
+
         // A conflict that the cluster already has must not block unrelated changes.
         var known = ClaimConflict.FindAll(_active.Select(static each => each.Spec)).Select(static each => each.Claim);
         return _active.Count == 0 ? null : ClaimConflict.FindAll(_next).ExceptBy(known, static each => each.Claim).FirstOrDefault()?.Text;
@@ -61,7 +71,7 @@ internal sealed class ResourceChange
         bool IsNew(ResourceSpec spec) => types.GetValueOrDefault(spec.Name) != spec.Type && !NewNames.ContainsValue(spec.Name);
     }
 
-    /// <summary>Describes the resources that keep running or may be restarted.</summary>
+    /// <summary>Describes the resources that keep running, may be restarted or get another protection.</summary>
     public IEnumerable<NodeText> ListNotes() =>
     [
         .. _active.Where(each => each.Owner is not null && NewNames.ContainsKey(each.Spec.Name))
@@ -71,6 +81,7 @@ internal sealed class ResourceChange
             : (NodeText)($"{each.Spec.Name} keeps running on node {each.Owner} without the cluster, "
                 + $"because of a hold.{DescribeSupports(each)}")),
         .. DescribeStopsForMounts(),
+        .. _protection.ListNotes(),
     ];
 
     /// <summary>A new resource has not been probed yet, so the forecast cannot tell whether it is running.</summary>

@@ -1,4 +1,5 @@
 using Membership.Failover;
+using Membership.Quorum;
 using Membership.Simulation.Plans;
 using Membership.Simulation.Runs;
 using Membership.Virtual;
@@ -34,10 +35,11 @@ internal sealed class ResourceWorkload(SimulationRun run) : Workload(run)
 
     public override SimulatedClusterOptions Configure(SimulatedClusterOptions options)
     {
+        var isWebProtected = Run.Quorum.Mode != QuorumMode.TwoNode && Settings.Flag("web.protected", 0.25);
         List<ResourceSpec> resources =
         [
             new("vip", "ip", "{}") { Prefer = Prefer("vip"), Failback = ChooseFailback("vip") },
-            new("web", "process", "{}") { With = "vip" },
+            new("web", "process", "{}") { With = "vip", Exclusive = isWebProtected, IsProtectedByDefault = isWebProtected },
             new(Database, "process", "{}") { Exclusive = true, Prefer = Prefer(Database), Failback = ChooseFailback(Database) },
             new("backup", "process", "{}") { Exclusive = true, With = Database },
         ];

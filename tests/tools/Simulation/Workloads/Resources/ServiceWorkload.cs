@@ -92,8 +92,15 @@ internal sealed class ServiceWorkload(SimulationRun run) : Workload(run)
         if (isAdded && step.Flag("already-running", 0.5)) host.StartServiceByHand(Queue.Name);
         var (changed, timeout) =
             (step.Pick("exclusive", ["none", "web", "vip"]), TimeSpan.FromSeconds(step.Pick("stop-timeout", [30, 40])));
+        var isByDefault = changed == "web" && step.Flag("by-default", 0.5);
         var others = World.InitialResources.Select(spec => spec.Name is "web" or "vip"
-            ? spec with { Exclusive = spec.Name == changed, Grace = spec.Name == changed ? null : spec.Grace, StopTimeout = timeout }
+            ? spec with
+            {
+                Exclusive = spec.Name == changed,
+                IsProtectedByDefault = spec.Name == changed && isByDefault,
+                Grace = spec.Name == changed ? null : spec.Grace,
+                StopTimeout = timeout,
+            }
             : spec);
         IReadOnlyList<ResourceSpec> file = isAdded ? [.. others, Queue] : [.. others];
         foreach (var each in Hosts) Schedule.After(step.Random.Between(0, spread), () => each.ReloadResources(file));
