@@ -13,6 +13,46 @@ public class LeaseTests
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
 
     [Fact]
+    public void Suspension_of_the_host_shortens_the_lease_and_counts_as_an_expiry()
+    {
+        const long Hour = 3600_000_000_000;
+        var (path, slept) = (Path.GetTempFileName(), 5 * Hour);
+        LeasePage.Create(path).Dispose();
+        using var page = LeasePage.Open(path, new SleepMeter(() => LeasePage.MonotonicNowNs + slept));
+        File.Delete(path);
+        page.WriteDeadline(LeasePage.MonotonicNowNs + (2 * Hour));
+        var count = page.ExpiryCount;
+
+        slept += Hour;
+        Assert.InRange(page.ReadDeadline() - LeasePage.MonotonicNowNs, Hour / 2, 3 * Hour / 2);
+        slept += 2 * Hour;
+        Assert.True(page.ReadDeadline() < LeasePage.MonotonicNowNs);
+
+        page.WriteDeadline(LeasePage.UnlimitedDeadline);
+        slept += Hour;
+        Assert.Equal((count + 1, LeasePage.UnlimitedDeadline), (page.ExpiryCount, page.ReadDeadline()));
+    }
+
+    [Fact]
+    [Trait("Depth", "daemons")]
+    public async Task Superseded_process_is_killed_in_the_middle_of_its_orderly_stop()
+    {
+        await using var keeper = await KeeperHarness.StartAsync();
+        await using var daemon = await keeper.ConnectDaemonAsync();
+        var (ready, stopping) = (Path.Combine(keeper.Directory, "ready"), Path.Combine(keeper.Directory, "stopping"));
+        await daemon.StartShellProcessAsync(
+            "db", 1, $"trap 'touch {stopping}' TERM; touch {ready}; while :; do sleep 0.02; done", stopTimeoutMs: 3_600_000);
+        await Eventually.HoldsAsync("the process run", WaitTimeout, () => File.Exists(ready));
+        await daemon.StopResourceAsync("db", 1);
+        await Eventually.HoldsAsync("the stop begin", WaitTimeout, () => File.Exists(stopping));
+
+        Assert.True(await daemon.Connection.SendAsync(new KeeperCommand.Stop("db", 1, 0) { IsSuperseded = true }, default));
+
+        Assert.False((await daemon.WaitForStoppedAsync(1)).Failed);
+        Assert.Empty(keeper.ListResourceProcesses());
+    }
+
+    [Fact]
     [Trait("Depth", "daemons")]
     public async Task Lease_expiry_kills_all_resources_without_the_daemon_and_renewal_does_not_restart_them()
     {

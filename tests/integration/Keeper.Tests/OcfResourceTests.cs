@@ -189,6 +189,20 @@ public class OcfResourceTests
     }
 
     [Fact]
+    public async Task Superseded_exclusive_resource_is_killed_and_still_gets_its_stop_action()
+    {
+        await using var ocf = await OcfHarness.StartAsync();
+        ocf.Override("start", "sleep 1000 & echo $! >pid");
+        ocf.Override("stop", """grep -q '^State:.S' "/proc/$(cat pid)/status" && : >alive""");
+        await ocf.RunResourceAsync(isExclusive: true);
+
+        await ocf.SendAsync(new KeeperCommand.Stop("db", 1, 0) { IsSuperseded = true });
+
+        await ocf.Daemon.WaitForStoppedAsync(1);
+        Assert.Equal((false, false), (ocf.Exists("alive"), ocf.Exists("running")));
+    }
+
+    [Fact]
     public async Task Secret_reaches_the_agent_but_no_log_or_message()
     {
         await using var ocf = await OcfHarness.StartAsync();

@@ -61,6 +61,39 @@ public class UnitStopTests
     }
 
     [SystemdTheory]
+    [InlineData(OneshotUnitLines + ExecStopLine, true)]
+    [InlineData(AttachedContainerUnitLine + ExecStopLine, true)]
+    [InlineData(SignalForwardingUnitLine, true)]
+    [InlineData(DaemonUnitLine + ExecStopLine + "Environment=MEMBERSHIP_WORKLOAD=external", true)]
+    [InlineData(DaemonUnitLine + ExecStopLine, false)]
+    [InlineData("Type=oneshot\nRemainAfterExit=yes\nExecStart=DIR/workload fork\nExecStop=DIR/workload signal", false)]
+    public async Task Stop_limit_is_reported_only_for_a_workload_that_survives_a_kill_and_is_known_to_the_next_keeper(
+        string unit, bool survivesKill)
+    {
+        await using var node = await SystemdTestNode.StartAsync(unit);
+        uint[] expected = survivesKill ? [100] : [];
+        Assert.Equal(expected, node.Daemon.Events.OfType<KeeperEvent.ExternalWorkload>().Select(static each => each.StopLimitMs));
+
+        await node.Keeper.KillKeeperAsync();
+        await node.RestartKeeperAsync();
+
+        var inventory = await node.Daemon.WaitForEventAsync<KeeperEvent.Inventory>();
+        Assert.Equal(expected.SingleOrDefault(), Assert.Single(inventory.Resources).ExternalStopLimitMs);
+    }
+
+    [SystemdFact]
+    public async Task Superseded_external_workload_still_gets_its_stop_command()
+    {
+        await using var node = await SystemdTestNode.StartAsync(AttachedContainerUnitLine + ExecStopLine);
+        await node.AwaitFileAsync("running");
+
+        Assert.True(await node.Daemon.Connection.SendAsync(new KeeperCommand.Stop("app", 1, 0) { IsSuperseded = true }, default));
+
+        Assert.False((await node.Daemon.WaitForStoppedAsync(1)).Failed);
+        Assert.False(node.HasFile("running"));
+    }
+
+    [SystemdTheory]
     [InlineData(OneshotUnitLines + "ExecStop=/bin/sh -c 'exit 32'", "ExecStop failed with exit code 32", false)]
     [InlineData(OneshotUnitLines + "ExecStop=/bin/sh -c 'exit 32'", "ExecStop failed with exit code 32", true)]
     [InlineData(OneshotUnitLines + "ExecStopPost=/bin/false", "ExecStopPost failed with exit code 1", true)]

@@ -34,6 +34,42 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output)
     [EarlierReleaseFact(Release)]
     public Task Pair_with_a_witness_upgrades_from_0_3_without_restarting_a_resource_or_losing_a_setting() => TestUpgradeAsync(Pair);
 
+    [EarlierReleaseFact(Release)]
+    public async Task Ordinary_web_server_of_a_fenced_cluster_becomes_exclusive_without_a_restart_or_a_failed_request()
+    {
+        const string ShowProcess = "systemctl show --property=MainPID --property=InvocationID nginx";
+        using var lab = new DebianLab(output.WriteLine, ["n1", "n2", "n3"], "--release", Release);
+        lab.StartCluster("""
+            timing: wan
+            resources:
+              - { name: web-ip, type: ip, address: 10.0.0.100/24, prefer: n1 }
+              - { name: web, type: systemd, unit: nginx, with: web-ip }
+            """);
+        await lab.WaitUntilRunningAsync("web", "n1");
+        lab.Run("n3", "systemctl start nginx");
+        var before = lab.Run("n1", ShowProcess);
+        var requests = Path.Join(lab.SharedDirectory, "requests");
+        var client = lab.Start(
+            DebianLab.Client, "sh", "-c", $"while sleep 0.1; do curl -sfm 5 10.0.0.100 || echo failed; done >{requests}");
+
+        lab.InstallCurrentBuild();
+        foreach (var node in lab.Names)
+        {
+            lab.Run(node, "systemctl restart membershipd && systemctl restart membership-keeper");
+            await lab.WaitUntilAsync(node, "mbr check quorum");
+            await lab.WaitUntilRunningAsync("web", "n1");
+        }
+
+        await lab.WaitUntilAsync("n2", "mbr resource show web | grep 'it becomes exclusive once'");
+        lab.Run("n3", "systemctl stop nginx");
+        await lab.WaitUntilAsync("n2", "mbr resource show web | grep 'exclusive, because'");
+        await client.KillAsync();
+
+        Assert.Equal(before, lab.Run("n1", ShowProcess));
+        Assert.Equal(["n1"], File.ReadAllLines(requests).Distinct());
+        Assert.Empty(lab.ReadFencings());
+    }
+
     private async Task TestUpgradeAsync(ClusterTopology topology)
     {
         await using var cluster = await FencedCluster.StartAsync(topology, output.WriteLine, prepare: null, "--release", Release);

@@ -25,6 +25,21 @@ public class MountStopTests
     }
 
     [MountFact]
+    public async Task Superseded_mount_discards_its_pending_writes()
+    {
+        await using var bed = await MountTestBed.StartAsync();
+        await bed.MountAsync();
+        bed.Run("""echo old >"$AT/file"; sync "$AT/file"; echo new | dd of="$AT/file" conv=notrunc status=none""");
+
+        Assert.True(await bed.Daemon.Connection.SendAsync(new KeeperCommand.Stop("data1", 1, 0) { IsSuperseded = true }, default));
+        await bed.Daemon.WaitForStoppedAsync(1);
+
+        await bed.Keeper.WaitForLogAsync("discarded the pending writes");
+        await bed.MountAsync(hold: 2);
+        Assert.Equal("old", bed.Run("""cat "$AT/file" """).Trim());
+    }
+
+    [MountFact]
     public async Task Failed_stop_names_the_loop_device_that_keeps_the_file_system_busy()
     {
         await using var bed = await MountTestBed.StartAsync();

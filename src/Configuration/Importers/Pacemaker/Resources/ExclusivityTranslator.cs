@@ -17,7 +17,8 @@ internal static class ExclusivityTranslator
             var wasFenced = options.IsFencingEnabled && draft.GetMeta("requires") is not ("quorum" or "nothing");
             // With a majority, an address needs no fencing: the kernel blocks it when the node's lease expires.
             var isExclusive = (wasFenced || storage is not null) && (draft.Type != "ip" || isTwoNode);
-            if (isExclusive || draft.Type is "mount" or "ocf")
+            var isExclusiveByDefault = draft.Type is "mount" or "ocf" || (options.IsFencingEnabled && !isTwoNode && draft.Type != "ip");
+            if (isExclusive || isExclusiveByDefault)
                 draft.Settings.Add(("exclusive", isExclusive ? "true" : "false"));
             if (!isExclusive && isTwoNode)
                 draft.Settings.Add(("split", "serve-both"));
