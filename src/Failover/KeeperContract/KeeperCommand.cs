@@ -33,6 +33,7 @@ namespace Membership.KeeperContract;
 [JsonDerivedType(typeof(ConfigureWatchdog), "guard")]
 [JsonDerivedType(typeof(SetClusterState), "cluster")]
 [JsonDerivedType(typeof(SetRouters), "routers")]
+[JsonDerivedType(typeof(SetUnitGates), "unit-gates")]
 [JsonDerivedType(typeof(SetHookCondition), "hook-condition")]
 [JsonDerivedType(typeof(OrderCopy), "order-copy")]
 [JsonDerivedType(typeof(AttributeAnswer), "attribute-answer")]
@@ -327,6 +328,15 @@ public abstract partial record KeeperCommand
     /// <summary>Replaces the virtual routers for which the keeper listens, and advertises while it holds their addresses.</summary>
     /// <param name="Ending">The names of the routers that no node is going to take over. These resign when they are stopped.</param>
     public sealed record SetRouters(IReadOnlyList<VirtualRouterSpec> Routers, IReadOnlyList<string> Ending) : KeeperCommand;
+
+    /// <summary>
+    /// Replaces the list of the cluster's units. systemd then starts an exclusive one only while the keeper holds a run of it, also after
+    /// the next boot. There is no response.
+    /// </summary>
+    /// <param name="Allowed">The units that may also be started without a run, while the lease is valid.</param>
+    /// <param name="Denied">The units that a run on hold does not allow to start, because they run on another node.</param>
+    public sealed record SetUnitGates(IReadOnlyList<ClusterUnit> Units, IReadOnlyList<string> Allowed, IReadOnlyList<string> Denied)
+        : KeeperCommand;
 
     /// <summary>
     /// Reports this node's condition for a hook that has commands for a standby. The keeper runs a command only if the condition differs

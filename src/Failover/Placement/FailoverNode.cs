@@ -577,6 +577,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
         {
             Position = _context.Position,
             Self = _context.Self,
+            GatesUnits = _context.ProtocolVersion >= ProtocolFeatures.UnitGates,
             LocalResources = [.. _keeper.Entries.Keys],
             Applied = [.. _applied],
             SuspendedResources = _rideThrough.SuspendedResources,

@@ -69,6 +69,9 @@ public sealed record ResourceStatus(
     /// <summary>The members on which the resource is running although the cluster did not start it there.</summary>
     public IReadOnlyList<NodeId> UnmanagedOn { get; init; } = [];
 
+    /// <summary>During a hold, or while an unmanaged copy exists, all nodes on which a copy may be running; otherwise null.</summary>
+    public IReadOnlyList<NodeId>? PossibleCopies { get; init; }
+
     /// <summary>The active configuration no longer contains the resource.</summary>
     public bool IsRemoved { get; init; }
 
@@ -211,6 +214,9 @@ public sealed record FailoverState(
 
     /// <summary>This node's rank in a tie, from its own knowledge.</summary>
     public NodeRank Rank { get; init; }
+
+    /// <inheritdoc cref="ProtocolFeatures.UnitGates"/>
+    public bool GatesUnits { get; init; }
 
     /// <summary>The node that produced this state.</summary>
     public NodeId Self { get; init; }

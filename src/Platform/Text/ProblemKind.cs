@@ -226,7 +226,7 @@ public sealed record ProblemKind(string Name, IReadOnlyList<ProblemSeverity> Lev
         "Correct the parameters, repair the resource on that node, or exclude the node with `only`.");
 
     public static readonly ProblemKind ServiceStartsAutomatically = Define("starts-by-itself", [Note],
-        "A node also starts a service outside the cluster's control, through an enabled unit, a socket or a timer.",
+        "A node also starts a service that is not exclusive outside the cluster's control, through an enabled unit, a socket or a timer.",
         "Run `systemctl disable` on that node.");
 
     public static readonly ProblemKind FenceDeviceFaulty = Define("fence-device", [Warning],

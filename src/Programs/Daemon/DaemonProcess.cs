@@ -169,7 +169,10 @@ internal sealed class DaemonProcess
         var identity = new DaemonIdentity(_currentConfiguration, _self, incarnation, _commandLine.AllowFaultInjection);
         var feed = new WitnessReportSource();
         if (state.QuorumRecord is { } record) feed.QuorumPersisted(record);
-        using var keeper = new LocalKeeper(_startupConfiguration.NeedsKeeper ? OpenKeeperDirectory() : null);
+
+        // The last resource may have been removed while the node was off. The keeper then still has to give its unit back.
+        var needsKeeper = _startupConfiguration.NeedsKeeper || new UnitGateFiles(KeeperDirectory).ListUnits().Count > 0;
+        using var keeper = new LocalKeeper(needsKeeper ? OpenKeeperDirectory() : null);
         var observer = new RingObserver(
             _self.Id, incarnation.ShortId, _records, OnRingEvent, feed, keeper, _lockEventRouter, _configurationSignals, _problems,
             _reports)

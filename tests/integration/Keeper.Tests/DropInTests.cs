@@ -153,6 +153,30 @@ public class DropInTests
         Assert.Equal("active", systemd.Systemctl("is-active", "db").Output.Trim());
     }
 
+    [SystemdFact]
+    [Trait("Depth", "daemons")]
+    public async Task Generated_unit_that_starts_at_boot_is_reported_with_its_source()
+    {
+        using var systemd = await PrivateSystemd.StartAsync("other.service", "[Service]\nExecStart=/bin/true\n");
+        systemd.AddGenerator("""
+            printf '[Unit]\nSourcePath=/run/db.container\n[Service]\nExecStart=/bin/true\n' >"$1/db.service"
+            mkdir "$1/default.target.wants" && ln -s ../db.service "$1/default.target.wants"
+            """);
+        await using var keeper = await KeeperHarness.StartAsync(wrapperCommand: systemd.WrapperCommand);
+        await using var daemon = await keeper.ConnectDaemonAsync();
+
+        var warning = Assert.Single((await daemon.ScanAsync(1, Db)).Remarks ?? []);
+
+        Assert.Equal(
+            ("starts-by-itself", "sed -i /^WantedBy=/d /run/db.container && systemctl daemon-reload"), (warning.Kind, warning.Command));
+    }
+
+    [Fact]
+    public void Mount_condition_leaves_the_file_system_alone_and_matches_the_escapes_of_the_mount_table() =>
+        Assert.Equal(
+            """ExecCondition=+/bin/grep -qF " /a\\040\"b\\134c%%$$ " /proc/1/mounts""",
+            MountConditions.Format(["/a \"b\\c%$"]).Split('\n').Single(static line => line is not ("" or ['#', ..])));
+
     [Fact]
     public void Mount_conditions_are_read_back_and_omit_paths_that_would_break_their_line() =>
         Assert.Equal(["/a", "/a b%n"], MountConditions.Parse(MountConditions.Format(["/a", "/a b%n", "/b\nUser=x", "/c\\", "/d "])));

@@ -56,6 +56,14 @@ internal sealed class PrivateSystemd : IDisposable
         Assert.Equal(0, Systemctl("daemon-reload").Code);
     }
 
+    /// <summary>Installs a shell script as a generator of units, and reloads systemd.</summary>
+    public void AddGenerator(string script)
+    {
+        var folder = Directory.CreateDirectory($"/proc/{_manager.Id}/root/run/systemd/user-generators");
+        ExecutableFile.Write(Path.Join(folder.FullName, "test"), $"#!/bin/sh\n{script}\n");
+        Assert.Equal(0, Systemctl("daemon-reload").Code);
+    }
+
     /// <summary>Writes a script into this instance's private <c>/etc/init.d</c>.</summary>
     public void WriteInitScript(string script, string text)
     {

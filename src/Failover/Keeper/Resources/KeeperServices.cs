@@ -31,6 +31,10 @@ internal sealed record KeeperServices(string Directory, LeasePage LeasePage, Lea
 
     public UnitScanner UnitScanner => LazyInitializer.EnsureInitialized(ref field, () => new UnitScanner(Directory, Children, Log, Time));
 
+    public UnitPermits UnitPermits { get; } = new(Directory, Lease, Log, Time);
+
+    public UnitGates UnitGates => LazyInitializer.EnsureInitialized(ref field, () => new(Directory, UnitPermits, Children, Log, Time));
+
     public ProbeWarnings ProbeWarnings { get; } = new(Log);
 
     public HookFailures HookFailures { get; } = new(Time);

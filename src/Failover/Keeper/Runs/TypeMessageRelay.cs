@@ -5,7 +5,7 @@ using Membership.KeeperContract;
 
 namespace Membership.Keeper.Runs;
 
-/// <summary>Passes messages about agents' attributes, routers, hooks, copies and balancers between the daemon and those parts.</summary>
+/// <summary>Passes messages about agents' attributes, routers, unit gates, hooks, copies and balancers to and from the daemon.</summary>
 internal sealed class TypeMessageRelay(ActiveDaemon daemon, KeeperServices services, BalancerType balancers)
 {
     /// <summary>Starts to forward events, and restores the previous keeper's routers.</summary>
@@ -31,6 +31,7 @@ internal sealed class TypeMessageRelay(ActiveDaemon daemon, KeeperServices servi
         {
             case KeeperCommand.SetClusterState cluster: services.Node.SetCluster(cluster); break;
             case KeeperCommand.SetRouters routers: services.Routers.Configure(routers); break;
+            case KeeperCommand.SetUnitGates gates: services.UnitGates.Configure(gates); break;
             case KeeperCommand.SetHookCondition hook: services.Hooks.SetCondition(hook); break;
             case KeeperCommand.OrderCopy order: services.Copies.Dispatch(order); break;
             case KeeperCommand.SetBalancers definitions: balancers.Configure(definitions); break;

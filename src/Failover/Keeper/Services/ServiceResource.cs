@@ -126,6 +126,7 @@ internal abstract class ServiceResource
         if (before.State == ServiceState.Unknown) throw new ResourceException($"{Service.Name} {before.Description}");
         if (_forceStop.IsCancellationRequested) throw new ResourceException("the lease expired before the service could be started");
         IsStarted = true;
+        OnStarting();
         UnitStopper.MarkStarted();
         if (before.State == ServiceState.Running)
         {
@@ -239,7 +240,7 @@ internal abstract class ServiceResource
         Commands.CloseOutput();
     }
 
-    public Task AbandonAsync()
+    public virtual Task AbandonAsync()
     {
         // Processes that keep running would block on a pipe that nobody reads.
         if (_family.ListRunning().Count > 0) return Task.CompletedTask;
@@ -258,6 +259,11 @@ internal abstract class ServiceResource
 
     /// <exception cref="ResourceException">The start command would have no effect.</exception>
     protected virtual Task CheckCanStartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    /// <summary>Called before the start command, also if the service is already running. A stop or an abandonment follows.</summary>
+    protected virtual void OnStarting()
+    {
+    }
 
     /// <summary>Runs beside the start command, and completes no later than that command or the start timeout.</summary>
     protected virtual Task ObserveStartAsync(Task command, Func<TimeSpan> getRemaining, CancellationToken cancellationToken) =>

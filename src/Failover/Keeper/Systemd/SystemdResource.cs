@@ -15,6 +15,8 @@ internal sealed class SystemdResource
     private static readonly TimeSpan MemberPollInterval = TimeSpan.FromMilliseconds(500);
 
     private readonly UnitDropIns _dropIns;
+    private readonly UnitGates _gates;
+    private readonly UnitPermits _permits;
     private readonly FrozenUnitWatch _frozenWatch;
     private readonly PackageUpgradeWait _upgrade;
     private readonly UnitJournal _journal;
@@ -27,7 +29,7 @@ internal sealed class SystemdResource
         : base(settings, environment: null, run, services)
     {
         (_unit, _recordedStopTimeout) = (new SystemdService(settings), TimeSpan.FromMilliseconds(run.Record.StopTimeoutMs));
-        _dropIns = dropIns;
+        (_dropIns, _gates, _permits) = (dropIns, services.UnitGates, services.UnitPermits);
         _upgrade = new PackageUpgradeWait(Units, Commands, Path.Combine(services.Directory, $"{run.Record.StartNumber}.upgrade"), run);
         _frozenWatch = new FrozenUnitWatch(settings.Unit, Units, StopFrozenUnits, Time, ForcedStop);
         _journal = new UnitJournal(
@@ -86,6 +88,12 @@ internal sealed class SystemdResource
         _lastReport = null;
     }
 
+    public override Task AbandonAsync()
+    {
+        _permits.RemoveRun(Hold);
+        return base.AbandonAsync();
+    }
+
     public Task DropConditionsExceptAsync(IReadOnlyList<string> mountPoints) => _dropIns.DropConditionsExceptAsync(_unit.Unit, mountPoints);
 
     public Task<string> ReadFailureDetailsAsync() => IsStarted ? _journal.ReadSuffixAsync() : Task.FromResult("");
@@ -99,6 +107,12 @@ internal sealed class SystemdResource
     public void OnFrozen() => _frozenWatch.Begin();
 
     public void OnLeaseRestored(long expiryCount) => _frozenWatch.End();
+
+    /// <summary>After a change of the configuration, the unit or a part of it may still have the gate of another resource.</summary>
+    protected override Task CheckCanStartAsync(CancellationToken cancellationToken) =>
+        Task.WhenAny(_gates.Settled).WaitAsync(cancellationToken);
+
+    protected override void OnStarting() => _permits.AddRun(Hold, _unit.Unit);
 
     /// <summary>A start that is not over at once has its units looked up, for their timeouts and for a forced stop.</summary>
     protected override async Task ObserveStartAsync(Task command, Func<TimeSpan> getRemaining, CancellationToken cancellationToken)
@@ -131,7 +145,11 @@ internal sealed class SystemdResource
         if (runningParts.Count > 0) _unit = _unit.WithParts(runningParts);
     }
 
-    protected override void OnStopRequested() => _upgrade.End();
+    protected override void OnStopRequested()
+    {
+        _permits.RemoveRun(Hold);
+        _upgrade.End();
+    }
 
     protected override async Task FindUnitsToStopAsync()
     {

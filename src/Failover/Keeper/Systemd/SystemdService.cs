@@ -54,7 +54,10 @@ internal sealed class SystemdService(SystemdSettings settings) : IServiceCommand
     /// <see cref="IsRunningOrStarting"/>.
     /// </summary>
     public static IReadOnlyList<string> BuildStatesQuery(IEnumerable<string> units) =>
-        [SystemctlPath, "show", "--property=Id,LoadState,ActiveState,Job,UnitFileState,TriggeredBy", "--", .. units];
+    [
+        SystemctlPath, "show", "--property=Id,LoadState,ActiveState,Job,UnitFileState,TriggeredBy,WantedBy,SourcePath,DropInPaths",
+        "--", .. units,
+    ];
 
     /// <summary>Returns whether an ActiveState value means that the unit is running or starting.</summary>
     public static bool IsRunningOrStarting(string activeState) => activeState is "active" or "reloading" or "refreshing" or "activating";

@@ -5,11 +5,12 @@ using Membership.KeeperContract;
 
 namespace Membership.Keeper.Systemd;
 
-/// <summary>The resource type <c>systemd</c>. It also keeps the drop-ins of the cluster's units up to date.</summary>
+/// <summary>The resource type <c>systemd</c>. It also keeps the drop-ins and gates of the cluster's units up to date.</summary>
 internal sealed class SystemdType(KeeperServices services) : IResourceType
 {
     private readonly UnitDropIns _dropIns = new(services.Directory, services.Children, services.Log, services.Time);
     private readonly UnitScanner _scanner = services.UnitScanner;
+    private bool _isAdopting = true;
 
     public ResourceDescriptor Descriptor => ResourceDescriptor.For<SystemdSettings>();
 
@@ -22,13 +23,31 @@ internal sealed class SystemdType(KeeperServices services) : IResourceType
         var settings = SystemdSettings.Parse(run.Record.Settings);
         services.Units.Add(this, settings.Unit);
         _dropIns.SetHoldFlag(settings.Unit, run.Hold);
+        if (_isAdopting && run.Record is { State: not RunState.Stopping, AwaitsClaims: false })
+            services.UnitPermits.AddRun(run.Hold, settings.Unit);
         return new SystemdResource(settings, run, services, _dropIns);
+    }
+
+    public Task PrepareAdoptionAsync(IReadOnlyList<StoredRun> records)
+    {
+        _isAdopting = false;
+        services.UnitPermits.EndAdoption();
+        return Task.CompletedTask;
     }
 
     public async Task<IReadOnlyDictionary<string, ScannedState>> ScanAsync(IReadOnlyList<KeeperCommand.AddScanTarget> targets)
     {
-        var findings = await _scanner.ScanAsync(ListUnits(targets));
-        ScanWarnings = findings.Warnings;
+        var units = ListUnits(targets);
+        var findings = await _scanner.ScanAsync(units);
+        ScanWarnings =
+        [
+            .. findings.Warnings,
+            .. from each in units
+               let failure = services.UnitGates.FindFailure(each.Unit)
+               where failure is not null
+               select new ScanWarning(
+                   each.Name, UnitScanner.AutoStartKind, $"starts of unit {each.Unit} outside the cluster are not blocked: {failure}", ""),
+        ];
         return findings.States;
     }
 
@@ -56,10 +75,16 @@ internal sealed class SystemdType(KeeperServices services) : IResourceType
     {
         var units = ListUnits(resources).ConvertAll(static each => each.Unit);
         services.Units.Replace(this, units);
+        services.UnitGates.Refresh();
         return _dropIns.UpdateAsync(units);
     }
 
-    public Task RestoreHostAsync() => _dropIns.RemoveAllAsync();
+    /// <summary>The gates stay, because the other nodes go on running the units.</summary>
+    public Task RestoreHostAsync()
+    {
+        services.UnitPermits.SetExceptions(allowed: [], denied: []);
+        return _dropIns.RemoveAllAsync();
+    }
 
     private static List<(string Name, string Unit)> ListUnits(IEnumerable<KeeperCommand.AddScanTarget> resources) =>
         resources.ParseValid(SystemdSettings.Parse).ConvertAll(static each => (each.Name, each.Settings.Unit));

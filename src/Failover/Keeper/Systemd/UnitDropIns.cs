@@ -51,6 +51,15 @@ internal sealed class UnitDropIns(string directory, ChildProcesses children, Kee
     private long? _orderCheckedAt;   // When systemd last reported the unit ordering. Null if it did not respond.
     private HashSet<string> _loggedWarnings = [];   // The ordering warnings that were already logged.
 
+    /// <summary>Returns whether a unit name is valid according to systemd.unit(5). Only valid names may be used in a file path.</summary>
+    public static bool IsValidUnitName(string unit) =>
+        unit.Length is > 0 and < 256 && unit[0] != '.'
+        && unit.All(static character => char.IsAsciiLetterOrDigit(character) || character is ':' or '-' or '_' or '.' or '\\' or '@');
+
+    /// <summary>Returns false for a directory in systemd's search path that is reserved for its generators or its own use.</summary>
+    public static bool IsUnitDirectory(string path) =>
+        path.EndsWith("/systemd/system", StringComparison.Ordinal) || path.EndsWith("/systemd/user", StringComparison.Ordinal);
+
     /// <summary>Sets the timeouts that the configuration gives a unit, for the next update.</summary>
     public void SetTimeouts(string unit, UnitTimeouts timeouts)
     {
@@ -162,11 +171,8 @@ internal sealed class UnitDropIns(string directory, ChildProcesses children, Kee
     {
         if (!File.Exists(SystemdService.SystemctlPath)) return null;
         var searchPaths = await RunSystemctlAsync(outputPipe, "show", "--property=UnitPath", "--value");
-        return searchPaths?.Split(' ')
-            .FirstOrDefault(static candidate =>
-                candidate.StartsWith("/run/", StringComparison.Ordinal)
-                && (candidate.EndsWith("/systemd/system", StringComparison.Ordinal)
-                    || candidate.EndsWith("/systemd/user", StringComparison.Ordinal)));
+        return searchPaths?.Split(' ').Where(IsUnitDirectory)
+            .FirstOrDefault(static candidate => candidate.StartsWith("/run/", StringComparison.Ordinal));
     }
 
     /// <summary>Creates, updates and deletes drop-in files to match the wanted units. Returns true if systemd needs a reload.</summary>
@@ -190,9 +196,8 @@ internal sealed class UnitDropIns(string directory, ChildProcesses children, Kee
             wanted, OwnUnits.Daemon, units => RunSystemctlAsync(outputPipe, ["show", "--property=Id,After", "--", .. units]));
         _orderCheckedAt = order is null ? null : time.GetTimestamp();
         if (order is not null) WarnAboutOrderCycles(wanted, order);
-        var known = UnitProperties.Parse(
-            await RunSystemctlAsync(outputPipe, ["show", $"--property=Id,DropInPaths,{UnitTimeouts.Properties}", "--", .. wanted]) ?? "",
-            wanted.Count);
+        const string Query = $"--property=Id,DropInPaths,{UnitTimeouts.Properties},{MountConditions.Properties}";
+        var known = UnitProperties.Parse(await RunSystemctlAsync(outputPipe, ["show", Query, "--", .. wanted]) ?? "", wanted.Count);
         var defaults = UnitTimeouts.ParseDefaults(
             await SystemdService.QueryAsync(outputPipe, children, UnitTimeouts.DefaultsQuery, CommandTimeout) ?? "");
         var successor = await ChooseSuccessorAsync(outputPipe);
@@ -203,7 +208,8 @@ internal sealed class UnitDropIns(string directory, ChildProcesses children, Kee
             _writtenConditions[unit] = MountConditions.Parse(present);
             if ((order is null || !properties.ContainsKey("Id")) && File.Exists(path)) continue;   // until systemd responds again
 
-            var mountPoints = _writtenConditions[unit] = ChooseConditions(unit, _writtenConditions[unit]);
+            var mountPoints = _writtenConditions[unit] =
+                MountConditions.AreSupported(properties) ? ChooseConditions(unit, _writtenConditions[unit]) : [];
             var timeouts = _timeouts.GetValueOrDefault(unit).FormatOverrides(UnitTimeouts.Parse(properties), defaults, present);
             var text = BuildDropIn(
                 unit, timeouts, mountPoints, order is not null && order.FindAfterChainToTarget(unit) is null ? successor : null);
@@ -262,9 +268,10 @@ internal sealed class UnitDropIns(string directory, ChildProcesses children, Kee
         return $"# Written by membership-keeper: the cluster starts and stops this unit. "
             + $"Gone when it does not any more, and with the next boot.\n"
             + "[Unit]\nCollectMode=inactive\n"   // Keeps systemd from discarding the record of a failed stop.
-            + MountConditions.Format(mountPoints)
             + (successor is null ? "" : $"Before={successor}\n")
-            + (unit.EndsWith(".service", StringComparison.Ordinal) ? $"[Service]\nRestart=no\n{timeouts}" : "");
+            + (unit.EndsWith(".service", StringComparison.Ordinal)
+                ? $"[Service]\nRestart=no\n{MountConditions.Format(mountPoints)}{timeouts}"
+                : "");
     }
 
     private async Task<bool> ReloadSystemdAsync(CommandOutputPipe outputPipe)
@@ -278,11 +285,6 @@ internal sealed class UnitDropIns(string directory, ChildProcesses children, Kee
     /// <summary>Runs systemctl with the given arguments and returns its output, or null if it fails.</summary>
     private Task<string?> RunSystemctlAsync(CommandOutputPipe outputPipe, params string[] arguments) =>
         SystemdService.QueryAsync(outputPipe, children, [SystemdService.SystemctlPath, .. arguments], CommandTimeout);
-
-    /// <summary>Returns whether a unit name is valid according to systemd.unit(5). Only valid names may be used in a file path.</summary>
-    private static bool IsValidUnitName(string unit) =>
-        unit.Length is > 0 and < 256 && unit[0] != '.'
-        && unit.All(static character => char.IsAsciiLetterOrDigit(character) || character is ':' or '-' or '_' or '.' or '\\' or '@');
 
     private static string KeepNameTail(string text) => text.Length > FileNameLengthMax ? text[^FileNameLengthMax..] : text;
 }

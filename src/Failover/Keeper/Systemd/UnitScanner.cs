@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using Membership.Keeper.Processes;
 using Membership.Keeper.Scans;
 using Membership.KeeperContract;
+using Membership.Linux;
 using UnitValues = System.Collections.Generic.IReadOnlyDictionary<string, string>;
 
 namespace Membership.Keeper.Systemd;
@@ -10,16 +11,17 @@ namespace Membership.Keeper.Systemd;
 /// <param name="directory">The keeper's runtime directory.</param>
 internal sealed class UnitScanner(string directory, ChildProcesses children, KeeperLog log, TimeProvider time)
 {
+    public const string AutoStartKind = "starts-by-itself";
+
     /// <summary>The time after which systemd counts as unreachable.</summary>
     public static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(10);
 
     public static readonly ScanWarning SilenceWarning = new("systemd", "manager-silent", "it has not responded for over a minute", "");
 
-    private const string AutoStartKind = "starts-by-itself";
-
     private static readonly string[] VersionQuery = [SystemdService.SystemctlPath, "show", "--property=Version"];
 
     private readonly ConcurrentDictionary<string, string> _loadStates = [];
+    private readonly string _gateFileName = new UnitGateFiles(directory).FileName;
     private readonly ManagerSilence _silence = new(time);
     private List<ScanWarning> _warnings = [];
     private HashSet<string> _previousNames = [];
@@ -84,13 +86,23 @@ internal sealed class UnitScanner(string directory, ChildProcesses children, Kee
         return new ScanFindings(states, reportsSilence ? [SilenceWarning, .. _warnings] : _warnings);
     }
 
-    private static IEnumerable<ScanWarning> GetWarnings(
-        string name, string unit, UnitValues report, Dictionary<string, ScannedState> triggers)
+    private IEnumerable<ScanWarning> GetWarnings(string name, string unit, UnitValues report, Dictionary<string, ScannedState> triggers)
     {
+        if (report.GetValueOrDefault("DropInPaths", "").Contains(_gateFileName, StringComparison.Ordinal)) yield break;
         if (report.GetValueOrDefault("UnitFileState") is "enabled" or "enabled-runtime")
             yield return new ScanWarning(
                 name, AutoStartKind, $"unit {unit} is enabled to start at boot, but only the cluster may start it",
                 $"systemctl disable {unit}");
+
+        // A generator such as Quadlet adds its unit to a target by itself, so systemctl cannot disable it.
+        if (report.GetValueOrDefault("UnitFileState") is "generated" && report.GetValueOrDefault("SourcePath") is { Length: > 0 } source
+            && report.GetValueOrDefault("WantedBy", "").Split(' ').Any(static each => each is "multi-user.target" or "default.target"
+                or "graphical.target"))
+            yield return new ScanWarning(
+                name, AutoStartKind, $"unit {unit} starts at boot because of {source}, but only the cluster may start it",
+                source.StartsWith("/etc/init.d/", StringComparison.Ordinal)
+                    ? $"systemctl disable {unit}"
+                    : $"sed -i /^WantedBy=/d {source} && systemctl daemon-reload");
         foreach (var trigger in GetTriggers(report).Where(trigger => triggers[trigger] == ScannedState.Active))
             yield return new ScanWarning(
                 name, AutoStartKind, $"unit {unit} is also triggered by {trigger}, but only the cluster may start it",

@@ -51,6 +51,7 @@ internal sealed class InstanceStatusBuilder(
             UnmanagedOn = finding is { Owner: null, Reason.Code: ReasonCodes.Unmanaged } ? unmanaged
                 : finding.Owner is null && wish.Target is null ? [.. unmanaged.Where(Nodes.IsAnswering)]
                 : duplicates,
+            PossibleCopies = activity.IsHeld || unmanaged.Count > 0 ? ListPossibleCopies(entry) : null,
             MayRunOutside = mayRunOutside,
             IsRemoved = activity.IsRemoved,
             Servers = record.Servers,
@@ -68,6 +69,14 @@ internal sealed class InstanceStatusBuilder(
             AwaitedProbes = activity.IsHeld ? [] : [.. activity.GetNodesInDoubt(DoubtCause.NotProbed).Where(node => node != entry.Holder)],
         };
     }
+
+    /// <summary>A node that was merely not probed does not count, because a hold keeps that doubt about every node.</summary>
+    private static List<NodeId> ListPossibleCopies(InstanceEntry entry) =>
+    [
+        .. entry.Activity.Grants.Where(static grant => grant.Phase != GrantPhase.Reserved).Select(static grant => grant.Node)
+            .Where(node => entry.Observe(node) != Observation.Inactive)
+            .Union(entry.Activity.Doubts.Where(static doubt => doubt.Cause != DoubtCause.NotProbed).Select(static doubt => doubt.Node)),
+    ];
 
     /// <summary>A stop that had begun before the instance was forgotten goes on.</summary>
     private static bool IsLeftRunning(InstanceEntry entry) => entry.Activity.IsBeingAbandoned

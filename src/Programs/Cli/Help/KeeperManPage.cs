@@ -54,6 +54,8 @@ internal static class KeeperManPage
             ("/run/membership-keeper/lease", "The shared memory page in which the daemon renews the lease."),
             ("/run/membership-keeper/held.json", "The running resources, for adoption by the next keeper."),
             ("/run/membership-keeper/log/NAME.log", "The recent output of the resource NAME."),
+            ("/run/membership-keeper/cluster-allows-start/UNIT", "Exists while the cluster allows this node to start the unit."),
+            ("/etc/systemd/system/UNIT.d/zz-membership-gate.conf", "Makes systemd skip every other start of an exclusive unit."),
             ("/run/membership-keeper.commands", "The Unix socket through which mbr lock run has its command supervised."),
         ]);
         return ManPages.FinishPage(page, ["membershipd(8)", "membership.yaml(5)", "mbr(1)", "mbr-resource(1)", "mbr-fence(1)"]);

@@ -16,6 +16,7 @@ internal sealed class HostCleanup(string configurationFile, string stateDirector
     private const string PageUnit = "membership-page";
 
     private static readonly TimeSpan ExitTimeout = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan ReloadTimeout = TimeSpan.FromMinutes(2);
 
     public IReadOnlyList<string> Paths => [stateDirectory, .. files.Where(File.Exists)];
 
@@ -47,6 +48,31 @@ internal sealed class HostCleanup(string configurationFile, string stateDirector
             await HostSetup.RunSystemctlAsync("disable", unit, cancellationToken);
             await HostSetup.RunSystemctlAsync("stop", unit, cancellationToken);
         }
+    }
+
+    /// <summary>Lets systemd start the exclusive units again. Call it once the daemon has stopped.</summary>
+    /// <param name="isPackaged">systemd has run the daemon, whose keeper then has the default directory.</param>
+    public async Task RemoveGatesAsync(bool isPackaged, CancellationToken cancellationToken)
+    {
+        var gates = new UnitGateFiles(
+            isPackaged ? UnitGateFiles.DefaultKeeperDirectory : Path.GetFullPath(Path.Join(stateDirectory, "keeper")));
+        var gated = gates.ListUnits();
+        foreach (var unit in gated)
+        {
+            try
+            {
+                gates.Delete(unit);
+            }
+            catch (Exception error) when (error is IOException or UnauthorizedAccessException)
+            {
+                throw new CliException(ErrorCatalogue.CannotWriteFile, error, ("file", gates.GetPath(unit)), ("detail", error.Message));
+            }
+        }
+
+        // A repeated command makes up for a reload that has failed.
+        if (gated.Count == 0 && !isPackaged) return;
+        if ((await new CapturedProgram(["systemctl", "daemon-reload"], ReloadTimeout).RunAsync(cancellationToken)).ExitCode != 0)
+            throw SetupReports.Fail("systemctl daemon-reload failed", "run it yourself, then repeat the command");
     }
 
     /// <summary>Deletes the files once no daemon uses them, and returns the new name of the configuration.</summary>

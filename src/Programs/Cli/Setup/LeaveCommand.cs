@@ -52,6 +52,7 @@ internal static class LeaveCommand
             if (!isConfirmed) await Prompt.RequireConfirmationAsync(context, Question, cancellationToken);
             if (usesSystemd) await cleanup.StopUnitsAsync(cancellationToken);
             else if (client is not null) await NodeStopCommand.StopAsync(context, client.Daemon, cancellationToken);
+            await cleanup.RemoveGatesAsync(usesSystemd, cancellationToken);
             var deleted = cleanup.Paths;
             var saved = await cleanup.RunAsync(host.Time, cancellationToken);
             context.WriteResult(

@@ -31,7 +31,7 @@ internal sealed class KeeperActivation : IKeeperActivation
         Func<KeeperFiles> openDirectory, Func<ClusterConfiguration, KeeperSession> createSession)
     {
         (_host, _adoptDevices, _keeper, _openDirectory, _createSession) = (host, adoptDevices, keeper, openDirectory, createSession);
-        if (startup.NeedsKeeper) _requested.SetResult(new Request(startup, null));
+        if (startup.NeedsKeeper || keeper.Lease.HasPage) _requested.SetResult(new Request(startup, null));
         if (startup.Resources.Count > 0) _completed.SetResult();   // the cluster itself waits for the keeper of such a node
     }
 

@@ -6,6 +6,7 @@ using Membership.Daemon.Ring;
 using Membership.Failover;
 using Membership.KeeperContract;
 using Membership.Links;
+using Membership.Linux;
 using Membership.ResourceTypes;
 using Microsoft.Extensions.Logging;
 
@@ -159,6 +160,7 @@ internal sealed class KeeperSession(
         var routers = new RouterPublisher(link, self, host, resources, GetConfiguredResources, ResolvePath);
         if (inventory.HasRouters) routers.KeeperHasRouters = true;
         var hooks = new HookPublisher(link, self, resources, keeper.Status, AddEnvironment);
+        var gates = new UnitGatePublisher(link, resources, GetConfiguredResources, new UnitGateFiles(directory).ListUnits().Count > 0);
         var firstProbe = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         var watchdogController = new KeeperWatchdogClient(node, link, host, keeper.Status, watchdog, logger, time);
         var monitor = new KeeperMonitor(
@@ -168,7 +170,8 @@ internal sealed class KeeperSession(
         keeper.Fencing.OnConnected(link.SendAsync);
         List<Task> work =
         [
-            StopDaemonOnFailure(ForwardCommandsAsync(link, commands, clusterState, routers, hooks, balancers, ended.Token)),
+            StopDaemonOnFailure(ForwardCommandsAsync(link, commands, clusterState, routers, hooks, balancers, gates, ended.Token)),
+            StopDaemonOnFailure(gates.RunAsync(ended.Token)),
             StopDaemonOnFailure(balancers.RunAsync(ended.Token)),
         ];
         await host.InvokeAsync(loop => BeginProbing(loop, firstProbe), cancellationToken);
@@ -274,7 +277,7 @@ internal sealed class KeeperSession(
 
     private async Task ForwardCommandsAsync(
         KeeperConnection link, ChannelReader<KeeperCommand> commands, ClusterStatePublisher? clusterState, RouterPublisher routers,
-        HookPublisher hooks, KeeperBalancerClient balancers, CancellationToken cancellationToken)
+        HookPublisher hooks, KeeperBalancerClient balancers, UnitGatePublisher gates, CancellationToken cancellationToken)
     {
         try
         {
@@ -291,6 +294,7 @@ internal sealed class KeeperSession(
                 if (batch.Exists(static each => each is KeeperCommand.Start or KeeperCommand.Stop or KeeperCommand.Scan))
                     await routers.SendIfChangedAsync(cancellationToken);
                 if (batch.Exists(static each => each is KeeperCommand.Start)) await balancers.SendIfChangedAsync(cancellationToken);
+                if (batch.Exists(static each => each is KeeperCommand.Start)) await gates.SendIfChangedAsync(cancellationToken);
                 if (batch.Exists(static each => each is KeeperCommand.Stop)) await hooks.SendIfChangedAsync(cancellationToken);
                 if (!await link.SendAllAsync(batch, cancellationToken)) return;
             }

@@ -138,7 +138,7 @@ public sealed class PatchDayTests(ITestOutputHelper output)
     {
         using var lab = new DebianLab(output.WriteLine);
         await StartAsync(lab);
-        await lab.WaitUntilAsync("n2", "systemctl show --property=Restart mariadb | grep =no && systemctl cat mariadb | grep IsMountPoint");
+        await lab.WaitUntilAsync("n2", "systemctl show --property=Restart mariadb | grep =no && systemctl cat mariadb | grep ExecCond");
 
         lab.Run("n2", "systemctl enable mariadb && apt-get install --reinstall mariadb-server && systemctl start mariadb");
         Assert.Equal("inactive", lab.Execute("n2", "systemctl is-active mariadb").Output.Trim());

@@ -81,6 +81,7 @@ internal sealed class KeeperCommandTarget : KeeperLineTarget
         new KeeperCommand.Fence(1, "n2", FenceAction.PowerOff,
             [[new FenceDeviceSpec("fence_apc", new Dictionary<string, string> { ["plug"] = "1" }, null, 1000)]], 5),
         new KeeperCommand.ConfigureWatchdog("device", true), new KeeperCommand.SetHold("db", 1, true),
+        new KeeperCommand.SetUnitGates([new ClusterUnit("db.service", true, true)], ["db.service"], ["web.service"]),
         new KeeperCommand.SetHookCondition("notify", """{"faulted":["/bin/true"]}""", HookCondition.Faulted),
         new KeeperCommand.SetRouters([new VirtualRouterSpec(RouterProtocol.Carp, 1, 9, 1000, [new("gw", "::1")], ["::2"])], ["gw"]),
     }.Select(KeeperJson.SerializeLine);
