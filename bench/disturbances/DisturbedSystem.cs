@@ -63,9 +63,9 @@ internal sealed record DisturbedMembership() : DisturbedSystem("membership")
             {{string.Join('\n', nodes)}}
             resources:
               - { name: address, type: ip, address: {{bed.VirtualIps[0]}}/24, prefer: [n1] }
-              - { {{Describe(ServiceLog.Ordinary)}}, prefer: [n1] }
+              - { {{Describe(ServiceLog.Ordinary)}}, prefer: [n1], exclusive: false }
               - { {{Describe(ServiceLog.Exclusive)}}, prefer: [n1], exclusive: true }
-              - { {{Describe(ServiceLog.Bystander)}}, only: [n2] }
+              - { {{Describe(ServiceLog.Bystander)}}, only: [n2], exclusive: false }
             """);
         return new MembershipSystem("lan").GetBootScript(bed, machine);
 

@@ -20,7 +20,7 @@ public enum LeaseExpiryKind : byte
     /// <summary>The end of the lease and then of the resource's own grace, at which the keeper kills the instance.</summary>
     Timed,
 
-    /// <summary>The end of the lease and then of the time that the keeper's stop commands have to end a workload that it cannot kill.</summary>
+    /// <summary>The end of the lease, and then the stop limit of a workload that the keeper cannot kill.</summary>
     Stopping,
 }
 

@@ -140,7 +140,7 @@ internal static class KeeperEvidence
     /// Records a grant that a keeper holds. This makes no new grant: the safety rule allowed it once, and the table has lost sight of it
     /// since. A grant that the table already has prevails over it, and so does a later one that is lost.
     /// </summary>
-    /// <param name="wasExpected">The table had a lost grant for the node. If not, any later grant of an exclusive instance prevails.</param>
+    /// <param name="wasExpected">The table had a lost grant for the node. If not, any later exclusive grant prevails.</param>
     public static void Restore(ActivityTable table, InstanceActivity instance, HeldResource held, bool wasExpected)
     {
         var (node, number) = (held.Node, held.StartNumber);
