@@ -20,4 +20,7 @@ public static class ProtocolFeatures
 
     /// <summary>A node without <c>off_within</c> has a time that suffices for the usual fence agents.</summary>
     public const uint SafeOffWithin = ProtocolVersions.V8;
+
+    /// <summary>A held resource that no probe could find again is not forgotten when it is removed.</summary>
+    public const uint KeepsUnfindableResources = ProtocolVersions.V8;
 }

@@ -161,6 +161,9 @@ public sealed record ResourceSpec(string Name, string Type, string Settings)
     /// <summary>A running instance can continue under another name, or without the cluster.</summary>
     public bool CanOutliveName => !Capabilities.IsTiedToName && Replication is null && Router is null;
 
+    /// <summary>An instance that was left running without the cluster cannot run twice if the resource is added again.</summary>
+    public bool CanBeForgotten => Capabilities.CanBeForgotten(Settings);
+
     /// <summary>The time after which a new follower has passed its first recurring check, and a wrong health check has failed it.</summary>
     internal TimeSpan ProvenAfter
     {

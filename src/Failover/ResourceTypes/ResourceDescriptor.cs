@@ -88,6 +88,9 @@ public abstract class ResourceDescriptor(string name)
     /// <summary>Returns true if the copies of such a resource share a lock manager, which waits for the copy of a lost node.</summary>
     public virtual bool SharesLocks(string settings) => false;
 
+    /// <summary>Returns true if a probe would find a copy that was left running, or if a second copy does no harm.</summary>
+    public virtual bool CanBeForgotten(string settings) => CanProbe;
+
     /// <summary>Returns true if such a resource only reports the starts and stops of others. No replicated decision reads this.</summary>
     public virtual bool IsNotification(string settings) => false;
 

@@ -46,6 +46,8 @@ internal static class ResourceSpecParser
             "device" =>
                 spec with { Type = "mount", Settings = $$"""{"device":"{{value.Split(':')[0]}}","at":"{{value.Split(':')[1]}}"}""" },
             "run" => spec with { Settings = $$"""{"command":["/bin/{{value}}"]}""" },
+            "unmonitored" => spec with { Type = "script", Settings = $$"""{"script":"{{value}}","monitor":false}""" },
+            "hook" => spec with { Type = "hook", Settings = $$"""{"started":["/bin/{{value}}"]}""" },
             "check" => spec with { Settings = $$"""{{spec.Settings[..^1]}},"check_interval_ms":{{value}}}""" },
             "health" => spec with { Settings = $$$"""{{{spec.Settings[..^1]}}},"health":{"tcp":"localhost:{{{value}}}"}}""" },
             "notifies" => spec with { Type = "hook", Settings = $$"""{"started":["/bin/true","{{value}}"],"is_detached":true}""" },

@@ -1,5 +1,6 @@
 using Membership.KeeperContract;
 using Membership.Links;
+using Membership.Quorum;
 
 namespace Membership.Failover.Tests;
 
@@ -127,17 +128,57 @@ public sealed class StopRuleTests
         Assert.Equal("mail@2 running", cluster.ResourceStatesText);
     }
 
-    [Fact]
-    public void Removed_process_on_hold_keeps_its_claim_but_delays_no_other_resource()
+    [Theory]
+    [InlineData("run=pg")]
+    [InlineData("run=pg exclusive")]
+    [InlineData("unmonitored=pg")]
+    [InlineData("unmonitored=pg exclusive")]
+    [InlineData("hook=assign")]
+    public void Held_resource_that_no_probe_finds_is_not_started_again_after_its_removal(string options)
     {
-        var cluster = FailoverTestCluster.CreateFormed(3, "db exclusive run=pg prefer=1; mail prefer=2");
+        var cluster = FailoverTestCluster.CreateFormed(3, $"db {options} prefer=1; mail prefer=2");
+        cluster.ActOnResource("db", ResourceAction.Hold);
+
+        cluster.ReloadResources("mail prefer=2");
+        cluster.ReloadResources($"db {options} prefer=2; mail prefer=2");
+        cluster.ActOnResource("db", ResourceAction.Release);
+
+        Assert.Empty(cluster.KeeperActionLog);
+        Assert.Equal("db@1 running; mail@2 running", cluster.ResourceStatesText);
+    }
+
+    [Theory]
+    [InlineData("run=pg", "run=pg")]
+    [InlineData("run=pg exclusive", "run=pg exclusive")]
+    [InlineData("run=pg exclusive", "unit=pg exclusive")]
+    public void Successor_of_a_removed_process_on_hold_waits_for_its_release(string removed, string added)
+    {
+        var cluster = FailoverTestCluster.CreateFormed(3, $"db {removed} prefer=1; mail prefer=2");
         cluster.ActOnResource("db", ResourceAction.Hold);
         cluster.ReloadResources("mail prefer=2");
 
-        cluster.ReloadResources("mail prefer=2; queue exclusive run=mq prefer=2; db2 exclusive run=pg prefer=2");
+        cluster.ReloadResources($"mail prefer=2; db2 {added} prefer=1");
 
-        Assert.Equal(["2 starts queue"], cluster.KeeperActionLog);
+        Assert.Empty(cluster.KeeperActionLog);
         Assert.Equal(("db", true), (cluster.StatusOf("db2").RootCause, cluster.StatusOf("db2").NeedsOperator));
+        cluster.ActOnResource("db", ResourceAction.Release);
+        Assert.Equal(["1 stops db", "1 starts db2"], cluster.KeeperActionLog);
+    }
+
+    [Fact]
+    public void Removed_process_on_hold_is_forgotten_while_a_member_has_the_previous_protocol_version()
+    {
+        var cluster = new FailoverTestCluster(3, "db run=pg prefer=1; mail prefer=2")
+        {
+            QuorumStateOverride = static state => state with { ProtocolVersion = ProtocolFeatures.KeepsUnfindableResources - 1 },
+        };
+        cluster.FormViews([1, 2, 3]);
+        cluster.RunForSeconds(10);
+        cluster.ActOnResource("db", ResourceAction.Hold);
+
+        cluster.ReloadResources("mail prefer=2");
+
+        Assert.Equal("1 abandons db", cluster.KeeperActionLog[^1]);
     }
 
     [Theory]

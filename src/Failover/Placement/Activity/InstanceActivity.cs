@@ -59,7 +59,8 @@ internal sealed class InstanceActivity(string name, InstanceTraits traits)
     public bool IsReplaced => IsRemoved || Earlier is not null;
 
     /// <summary>
-    /// The instance is forgotten, and its grant may end. An exclusive one that no probe could find again keeps its claims.
+    /// The instance is forgotten, and its grant may end. An exclusive one that no probe could find again keeps its claims. Only
+    /// a protocol version before <see cref="Quorum.ProtocolFeatures.KeepsUnfindableResources"/> marks such an instance as forgotten.
     /// </summary>
     public bool IsBeingAbandoned => IsForgotten && (Traits.CanProbe || !Traits.IsExclusive);
 

@@ -1,6 +1,7 @@
 using Membership.Failover.Activity;
 using Membership.Failover.Planner;
 using Membership.Links;
+using Membership.Quorum;
 using Membership.ResourceTypes;
 
 namespace Membership.Failover.Lifecycle;
@@ -176,13 +177,15 @@ internal sealed class Succession
     }
 
     /// <summary>Leaves the removed instances on hold running, and with them the removed instances on which they stand.</summary>
+    /// <remarks>An instance that cannot be forgotten keeps its grant and its claims until its release.</remarks>
     private void Forget(List<InstanceEntry> removed)
     {
+        var forgetsAll = _catalog.Activity.ProtocolVersion < ProtocolFeatures.KeepsUnfindableResources;
         foreach (var entry in removed.Where(static entry => entry.Spec.CanOutliveName))
         {
             var isPinned = _pins.TryGetValue(entry.Name, out var held) && removed.Exists(each => each.Name == held);
             if (isPinned) ProbeEvidence.SetHeld(_catalog.Activity, entry.Activity, isHeld: true);
-            entry.Activity.IsForgotten = entry.Activity.IsHeld;
+            entry.Activity.IsForgotten = entry.Activity.IsHeld && (forgetsAll || entry.Spec.CanBeForgotten);
         }
     }
 

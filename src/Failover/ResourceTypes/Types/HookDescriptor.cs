@@ -9,6 +9,9 @@ internal sealed class HookDescriptor() : ResourceDescriptor<HookSettings>("hook"
 
     public override bool IsNotification(string settings) => SettingsJson.TryRead<HookSettings>(settings) is { IsDetached: true };
 
+    /// <remarks>What a command has set up stays in place until the other command runs, unless the hook only notifies.</remarks>
+    public override bool CanBeForgotten(string settings) => SettingsJson.TryRead<HookSettings>(settings) is { IsDetached: true };
+
     /// <remarks>A notification takes new commands too. A restart would report a release, and its two commands would race.</remarks>
     protected override HookSettings WithChecksOf(HookSettings settings, HookSettings? source) => settings with
     {

@@ -11,6 +11,8 @@ internal sealed class ScriptDescriptor() : ResourceDescriptor<ScriptSettings>("s
 
     public override bool CanAdopt => true;
 
+    public override bool CanBeForgotten(string settings) => SettingsJson.TryRead<ScriptSettings>(settings) is not { IsMonitored: false };
+
     public override string AddLocalFacts(string settings, LocalFacts facts) =>
         Change(settings, each => each with { Environment = facts.AddNamesTo(each.Environment) });
 

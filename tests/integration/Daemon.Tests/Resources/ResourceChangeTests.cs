@@ -31,6 +31,28 @@ public sealed class ResourceChangeTests
         else Assert.Contains(refusal, found, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("db run=pg", "", "db")]
+    [InlineData("db run=pg exclusive", "", "db")]
+    [InlineData("db run=pg", "db2 run=other", "db")]
+    [InlineData("db unmonitored=pg", "", "db")]
+    [InlineData("db hook=assign", "", "db")]
+    [InlineData("proxy run=proxy; db unit=db with=proxy", "", "proxy")]
+    [InlineData("db run=pg", "db2 run=pg", null)]
+    [InlineData("db notifies=mail", "", null)]
+    [InlineData("db type=route", "", null)]
+    [InlineData("db unit=db; web run=web with=db", "", null)]
+    public void Removal_is_refused_if_it_would_leave_running_what_no_probe_finds(string active, string next, string? unfindable)
+    {
+        var cluster = FailoverTestCluster.CreateFormed(3, active);
+        cluster.ActOnResource("db", ResourceAction.Hold);
+
+        var found = new ResourceChange(cluster[1].Failover.State, ResourceSpecParser.Parse(next)).FindRefusal();
+
+        if (unfindable is null) Assert.Null(found);
+        else Assert.Matches($"^removes {unfindable}, which would keep running .*`mbr resource release db`", found);
+    }
+
     [Fact]
     public void Held_service_is_not_removed_from_a_copy_whose_role_is_due_to_move()
     {

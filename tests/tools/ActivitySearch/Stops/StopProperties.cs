@@ -90,5 +90,5 @@ internal static class StopProperties
             : one.Service.IsExclusive && one.Service.Thing == other.Service.Thing);
 
     private static bool LooksLike(Service one, Service other) =>
-        (one.Type, one.Thing, one.Disk) == (other.Type, other.Thing, other.Disk) && one.Type != "process";
+        (one.Type, one.Thing, one.Disk) == (other.Type, other.Thing, other.Disk);
 }

@@ -43,6 +43,14 @@ internal sealed class ResourceChange
     /// <summary>Returns why the change must not be made, or null.</summary>
     public string? FindRefusal()
     {
+        if (Forgotten.FirstOrDefault(static each => !each.Spec.CanBeForgotten) is { } unfindable)
+        {
+            var held = unfindable.IsHeld ? unfindable : _removed.First(each => each.Spec.Name == unfindable.PinnedBy);
+            return $"removes {unfindable.Spec.ConfiguredName}, which would keep running because {held.Spec.ConfiguredName} is on hold. "
+                + "No probe could find it again, so it would run twice if it were added later. "
+                + $"Run `mbr resource release {held.Spec.ConfiguredName}` first; the removal then stops it.";
+        }
+
         var types = _active.ToDictionary(static each => each.Spec.Name, static each => each.Spec.Type);
         var redefined = _active.Where(each => each.Spec.Exclusive
             && _next.Any(spec => spec.Name == each.Spec.Name && (spec.Type, spec.Settings) != (each.Spec.Type, each.Spec.Settings)));
@@ -56,8 +64,7 @@ internal sealed class ResourceChange
 
         foreach (var support in _active.Where(IsDueToStop).Except(Forgotten))
         {
-            if (Forgotten.FirstOrDefault(held => held.Spec.Name == support.PinnedBy && (held.Spec.CanProbe || !held.Spec.Exclusive))
-                is { Spec.ConfiguredName: var name })
+            if (Forgotten.FirstOrDefault(held => held.Spec.Name == support.PinnedBy) is { Spec.ConfiguredName: var name })
                 return $"removes {name}, which is on hold and would keep running, but {support.Spec.Name} would then stop under it. "
                     + $"Run `mbr resource release {name}` first, or remove both.";
         }
@@ -76,10 +83,8 @@ internal sealed class ResourceChange
     [
         .. _active.Where(each => each.Owner is not null && NewNames.ContainsKey(each.Spec.Name))
             .Select(NodeText (each) => $"{each.Spec.Name} keeps running on node {each.Owner} under the name {NewNames[each.Spec.Name]}."),
-        .. Forgotten.Select(each => each.Spec is { Exclusive: true, CanProbe: false }
-            ? $"{each.Spec.Name} keeps running on node {each.Owner} and stays listed until its release, because no probe could find it."
-            : (NodeText)($"{each.Spec.Name} keeps running on node {each.Owner} without the cluster, "
-                + $"because of a hold.{DescribeSupports(each)}")),
+        .. Forgotten.Select(NodeText (each) =>
+            $"{each.Spec.Name} keeps running on node {each.Owner} without the cluster, because of a hold.{DescribeSupports(each)}"),
         .. DescribeStopsForMounts(),
         .. _protection.ListNotes(),
     ];

@@ -22,12 +22,6 @@ internal sealed class StopChecker(SimulatedCluster world) : IServiceModel
     /// <summary>The form of what it needs on which each service was last started on each host.</summary>
     private readonly Dictionary<(Service User, SimulatedHost Host), Service?> _supports = [];
 
-    /// <summary>The held services that a change has removed without adding any. Only their claims count from then on.</summary>
-    private readonly HashSet<(string Type, string Settings)> _forgotten = [];
-
-    /// <summary>The things that were put on hold and not released. A hold may follow its service through a rename.</summary>
-    private readonly HashSet<string> _heldThings = [];
-
     /// <summary>The services that a keeper has given up. They keep running, but their host no longer lists them.</summary>
     private readonly HashSet<(Service, SimulatedHost)> _abandoned = [];
 
@@ -43,14 +37,6 @@ internal sealed class StopChecker(SimulatedCluster world) : IServiceModel
 
     public void OnIntent(OperatorIntent intent)
     {
-        if (_intents is [.., var last] && intent.File.TrueForAll(last.File.Contains))
-            _forgotten.UnionWith(
-                last.File.Except(intent.File).Where(each => last.ListDependents(each).Any(user => _heldThings.Contains(user.Thing)))
-                    .Select(static each => (each.Type, each.Settings)));
-        _forgotten.ExceptWith(intent.File.Select(static each => (each.Type, each.Settings)));
-        if (_intents is [.., var before] && before.File == intent.File)
-            _heldThings.ExceptWith(ListHeldThings(before).Except(ListHeldThings(intent)));
-        _heldThings.UnionWith(ListHeldThings(intent));
         _intents.Add(intent);
         foreach (var service in intent.File) _services.TryAdd((service.Type, service.Settings), service);
     }
@@ -93,9 +79,7 @@ internal sealed class StopChecker(SimulatedCluster world) : IServiceModel
             foreach (var (running, _) in other.ListProcesses())
             {
                 var rival = Describe(running);
-                var isUnknown = running.Type == "process" && _forgotten.Contains((running.Type, running.Settings));
-                var isSameThing =
-                    rival.Thing == service.Thing && !isUnknown && (service.Disk is null ? service.IsExclusive : other == host);
+                var isSameThing = rival.Thing == service.Thing && (service.Disk is null ? service.IsExclusive : other == host);
                 if (isSameThing || (service.Disk is not null && rival.Disk == service.Disk))
                     throw new InvariantViolationException(
                         "I84", $"node {host.Id} starts {spec.Name} while node {other.Id} uses the same thing as {running.Name}");
@@ -124,9 +108,6 @@ internal sealed class StopChecker(SimulatedCluster world) : IServiceModel
     }
 
     public Service Describe(ResourceSpec spec) => _services[(spec.Type, spec.Settings)];
-
-    private static IEnumerable<string> ListHeldThings(OperatorIntent intent) =>
-        intent.File.Where(service => intent.Held.Contains(service.Name)).Select(static service => service.Thing);
 
     private static InvariantViolationException Violation(SimulatedHost host, ResourceSpec spec, string how) =>
         new("I83", $"node {host.Id} stops {spec.Name} {how}");
