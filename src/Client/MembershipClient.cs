@@ -23,6 +23,9 @@ namespace Membership.Client;
 /// </example>
 public sealed class MembershipClient : IMembershipClient, IAsyncDisposable
 {
+    /// <summary>The default lease of <see cref="ProviderLocks"/>, as in the Redis provider of DistributedLock.</summary>
+    internal static readonly TimeSpan ProviderLease = TimeSpan.FromSeconds(30);
+
     private readonly MembershipClientOptions _options;
     private readonly DaemonSelector _daemons;
     private readonly CallInvoker _calls;
@@ -56,6 +59,9 @@ public sealed class MembershipClient : IMembershipClient, IAsyncDisposable
         Alerts = new AlertClient(new AlertService.AlertServiceClient(calls), this);
         var locks = new LockService.LockServiceClient(calls);
         Locks = new LockClient(locks, daemons.Locks, this, options, random);
+        ProviderLocks = daemons.ProviderLocks is { } own
+            ? new LockClient(locks, own, this, options with { DefaultLockLease = ProviderLease, KeepsLocks = false }, random)
+            : Locks;
         Checkpoints = new CheckpointClient(RawCheckpointService, this, options);
         Services = new ServiceClient(locks, this, options.TimeProvider);
         Faults = new FaultInjection(new FaultService.FaultServiceClient(calls), this);
@@ -337,7 +343,7 @@ public sealed class MembershipClient : IMembershipClient, IAsyncDisposable
     /// <summary>Releases all locks, stops all replicas, leaves all groups and closes this client's streams.</summary>
     public async ValueTask DisposeAsync()
     {
-        await Locks.DisposeAsync().ConfigureAwait(false);
+        await Task.WhenAll(Locks.DisposeAsync().AsTask(), ProviderLocks.DisposeAsync().AsTask()).ConfigureAwait(false);
         await ReplicaDrivers.StopAsync().ConfigureAwait(false);
         await _groups.DisposeAsync().ConfigureAwait(false);
         _daemons.Dispose();
@@ -383,6 +389,12 @@ public sealed class MembershipClient : IMembershipClient, IAsyncDisposable
 
     internal MembershipClientOptions Options => _options;
 
+    /// <summary>
+    /// The locks of the DistributedLock provider. A lease covers a whole session, so they have their own, unless
+    /// <see cref="MembershipClientOptions.LockLease"/> is set.
+    /// </summary>
+    internal LockClient ProviderLocks { get; }
+
     internal Replicas.ReplicaDriverSet ReplicaDrivers { get; } = new();
 
     /// <summary>Creates a further group session, which the caller disposes.</summary>
@@ -407,8 +419,9 @@ public sealed class MembershipClient : IMembershipClient, IAsyncDisposable
     }
 
     /// <summary>Creates a client on a custom transport. Used by in-memory clusters.</summary>
-    internal static MembershipClient Create(MembershipClientOptions options, Func<Random> random, CallInvoker calls) =>
-        new(options.WithClampedDurations(), random, calls);
+    internal static MembershipClient Create(
+        MembershipClientOptions options, Func<Random> random, CallInvoker calls, CallInvoker? providerCalls = null) =>
+        new(options.WithClampedDurations(), random, new DaemonSelector(calls, providerCalls));
 
     /// <summary>Creates a client on the same connection whose calls are those of a session of the web page.</summary>
     internal MembershipClient ForSession(string token) => new(_options, _random, _calls.Intercept(headers =>

@@ -64,7 +64,8 @@ public sealed record MembershipClientOptions
     /// </summary>
     /// <remarks>
     /// Zero is the ordinary lease of about a second. The default, null, is the same except with <c>membershipd --dev</c>, where it outlasts
-    /// a breakpoint. A client with a longer lease caches no locks. This is also the default of <see cref="GroupLease"/>.
+    /// a breakpoint, and for the DistributedLock provider, whose locks then have 30 s or the cluster's limit. A client with a longer lease
+    /// caches no locks. This is also the default of <see cref="GroupLease"/>.
     /// </remarks>
     public TimeSpan? LockLease { get; set; }
 
@@ -157,6 +158,9 @@ public sealed record MembershipClientOptions
     /// <summary>False in a test cluster, where waiting changes nothing.</summary>
     internal bool RetriesCheckpoints { get; init; } = true;
 
+    /// <summary>The lease to ask for if <see cref="LockLease"/> is null. The daemon shortens it to its limit.</summary>
+    internal TimeSpan DefaultLockLease { get; init; }
+
     /// <summary>If set, the lease of the group session is renewed only while this returns true.</summary>
     internal Func<bool>? IsResponsive { get; init; }
 
@@ -202,6 +206,8 @@ public sealed record MembershipClientOptions
     };
 
     internal uint LeaseMilliseconds => ToMilliseconds(LockLease);
+
+    internal uint DefaultLeaseMilliseconds => ToMilliseconds(DefaultLockLease);
 
     internal uint GroupLeaseMilliseconds => ToMilliseconds(GroupLease ?? LockLease);
 

@@ -5,9 +5,6 @@ namespace Membership.DistributedLock;
 /// <summary>Operations on the SDK's handles that the providers share.</summary>
 internal static class HeldLockExtensions
 {
-    /// <summary>Releases a lock. Never blocks, because the SDK only queues the request.</summary>
-    public static void Release(this HeldLock held) => held.DisposeAsync().AsTask().GetAwaiter().GetResult();
-
     /// <summary>Acquires a lock under the same lease as the gate. Returns null if the lock is busy or the gate is no longer held.</summary>
     public static async Task<HeldLock?> AcquireBehindAsync(
         this HeldLock gate, AcquireAttempt<HeldLock> attempt, bool waits, CancellationToken cancellationToken)

@@ -4,7 +4,11 @@ using Membership.Client;
 namespace Membership.DistributedLock;
 
 /// <summary>Creates DistributedLock's locks, reader-writer locks and semaphores on a Membership cluster.</summary>
-/// <remarks>Any string is a valid name. Every handle implements <see cref="IFencedHandle"/>. This class is thread-safe.</remarks>
+/// <remarks>
+/// Any string is a valid name. Every handle implements <see cref="IFencedHandle"/>. Unless <see cref="MembershipClientOptions.LockLease"/>
+/// is set, the locks have a lease of 30 s, or the cluster's limit if that is lower. Disposing a lost handle releases it and then throws a
+/// <see cref="MembershipException"/>, unless the program has read its loss token or its fencing token. This class is thread-safe.
+/// </remarks>
 public sealed class MembershipDistributedSynchronizationProvider
     : IDistributedLockProvider, IDistributedUpgradeableReaderWriterLockProvider, IDistributedSemaphoreProvider
 {
@@ -15,7 +19,7 @@ public sealed class MembershipDistributedSynchronizationProvider
     public MembershipDistributedSynchronizationProvider(MembershipClient client)
     {
         ArgumentNullException.ThrowIfNull(client);
-        _locks = client.Locks;
+        _locks = client.ProviderLocks;
     }
 
     /// <inheritdoc/>

@@ -3,19 +3,35 @@ using Membership.Client;
 namespace Membership.DistributedLock;
 
 /// <summary>Owns a lock and, for a writer or an upgradeable reader, the writer gate.</summary>
-internal class ProviderHandle(HeldLock held, HeldLock? gate = null) : IFencedHandle
+internal class ProviderHandle(string name, HeldLock held, HeldLock? gate = null) : IFencedHandle
 {
     private readonly object _sync = new();
     private volatile HeldLock _held = held;
     private CancellationTokenSource? _lost;
     private bool _isDisposed;
+    private volatile bool _isLossHandled;   // The flag of the SDK's handles does not serve, because this package reads their tokens.
 
     /// <summary>Releases an abandoned handle, as DistributedLock promises. Work that kept only the loss token is canceled first.</summary>
-    ~ProviderHandle() => _ = (_lost?.CancelAsync() ?? Task.CompletedTask).ContinueWith(_ => Dispose(), TaskScheduler.Default);
+    ~ProviderHandle() => _ = (_lost?.CancelAsync() ?? Task.CompletedTask).ContinueWith(_ => Release(), TaskScheduler.Default);
 
-    public ulong FencingToken => _held.FencingToken;
+    public ulong FencingToken
+    {
+        get
+        {
+            _isLossHandled = true;
+            return _held.FencingToken;
+        }
+    }
 
-    public bool IsHeld => Outermost.IsHeld;
+    public bool IsHeld
+    {
+        get
+        {
+            if (Outermost.IsHeld) return true;
+            _isLossHandled = true;
+            return false;
+        }
+    }
 
     public CancellationToken HandleLostToken
     {
@@ -24,34 +40,37 @@ internal class ProviderHandle(HeldLock held, HeldLock? gate = null) : IFencedHan
             lock (_sync)
             {
                 ObjectDisposedException.ThrowIf(_isDisposed, this);
+                _isLossHandled = true;
                 if (!IsHeld) return new CancellationToken(canceled: true);
                 return (_lost ??= CancellationTokenSource.CreateLinkedTokenSource(Outermost.Lost)).Token;
             }
         }
     }
 
+    protected string Name => name;
+
     /// <summary>The lock that is held for the handle's whole life, even during an upgrade.</summary>
     protected HeldLock Outermost => gate ?? _held;
 
     public virtual void Dispose()
     {
-        lock (_sync)
-        {
-            if (_isDisposed) return;
-            _isDisposed = true;
-            _held.Release();
-            gate?.Release();
-        }
-
         // Disposing _lost would wait for running loss callbacks. The source has no timer, and is collected with the released lock.
         GC.SuppressFinalize(this);
+        if (!Release() && !_isLossHandled) throw Outermost.CreateLostException(name);
     }
 
     public ValueTask DisposeAsync()
     {
-        Dispose();
         GC.SuppressFinalize(this);
-        return ValueTask.CompletedTask;
+        try
+        {
+            Dispose();
+            return ValueTask.CompletedTask;
+        }
+        catch (MembershipException lost)
+        {
+            return ValueTask.FromException(lost);
+        }
     }
 
     /// <summary>Releases the lock behind the gate, and keeps the gate.</summary>
@@ -65,6 +84,18 @@ internal class ProviderHandle(HeldLock held, HeldLock? gate = null) : IFencedHan
             if (_isDisposed) next.Release();
             ObjectDisposedException.ThrowIf(_isDisposed, this);
             _held = next;
+        }
+    }
+
+    /// <summary>Releases both locks. Returns false if this call has found them lost.</summary>
+    private bool Release()
+    {
+        lock (_sync)
+        {
+            if (_isDisposed) return true;
+            _isDisposed = true;
+            var wasHeld = _held.Release();
+            return gate?.Release() ?? wasHeld;
         }
     }
 }

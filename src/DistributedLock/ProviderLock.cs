@@ -12,7 +12,7 @@ internal sealed class ProviderLock(LockClient locks, string name) : IDistributed
 
     private Acquisition<IDistributedSynchronizationHandle> Exclusive => new(Name, async (waits, cancellationToken) =>
         await _lock.AcquireExclusiveAsync(waits, cancellationToken).ConfigureAwait(false) is { } held
-            ? new ProviderHandle(held)
+            ? new ProviderHandle(Name, held)
             : null);
 
     public IDistributedSynchronizationHandle? TryAcquire(TimeSpan timeout, CancellationToken cancellationToken) =>

@@ -13,12 +13,12 @@ internal sealed class ProviderReaderWriterLock(LockClient locks, string name) : 
 
     private Acquisition<IDistributedSynchronizationHandle> Read => new(Name, async (waits, cancellationToken) =>
         await _lock.AcquireSharedAsync(waits, cancellationToken).ConfigureAwait(false) is { } held
-            ? new ProviderHandle(held)
+            ? new ProviderHandle(Name, held)
             : null);
 
     private Acquisition<IDistributedSynchronizationHandle> Write => new(Name, async (waits, cancellationToken) =>
         await AcquireWithGateAsync(_lock.AcquireExclusiveAsync, waits, cancellationToken).ConfigureAwait(false) is var (held, gate)
-            ? new ProviderHandle(held, gate)
+            ? new ProviderHandle(Name, held, gate)
             : null);
 
     private Acquisition<IDistributedLockUpgradeableHandle> UpgradeableRead => new(Name, async (waits, cancellationToken) =>

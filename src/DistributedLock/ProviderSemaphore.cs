@@ -14,7 +14,7 @@ internal sealed class ProviderSemaphore(LockClient locks, string name, int maxCo
 
     private Acquisition<IDistributedSynchronizationHandle> Slot => new(Name, async (waits, cancellationToken) =>
         await _lock.AcquireSlotAsync(maxCount, waits, cancellationToken).ConfigureAwait(false) is { } held
-            ? new ProviderHandle(held)
+            ? new ProviderHandle(Name, held)
             : null);
 
     public IDistributedSynchronizationHandle? TryAcquire(TimeSpan timeout, CancellationToken cancellationToken) =>

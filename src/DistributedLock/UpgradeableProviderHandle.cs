@@ -5,12 +5,12 @@ namespace Membership.DistributedLock;
 
 /// <summary>An upgradeable read lock. An upgrade exchanges the read lock for a write lock while the gate excludes other writers.</summary>
 internal sealed class UpgradeableProviderHandle(string name, NamedLock target, HeldLock reader, HeldLock gate)
-    : ProviderHandle(reader, gate), IDistributedLockUpgradeableHandle
+    : ProviderHandle(name, reader, gate), IDistributedLockUpgradeableHandle
 {
     private readonly CancellationTokenSource _disposed = new();
     private int _hasUpgradeBegun;
 
-    private Acquisition<HeldLock> Upgrade => new(name, UpgradeAsync);
+    private Acquisition<HeldLock> Upgrade => new(Name, UpgradeAsync);
 
     public bool TryUpgradeToWriteLock(TimeSpan timeout, CancellationToken cancellationToken) =>
         Upgrade.TryAcquire(timeout, cancellationToken) is not null;
@@ -33,7 +33,7 @@ internal sealed class UpgradeableProviderHandle(string name, NamedLock target, H
     {
         ThrowIfNotHeld();
         if (Interlocked.Exchange(ref _hasUpgradeBegun, 1) == 1)
-            throw new InvalidOperationException($"Upgrading {name}: the handle is already upgraded, or an upgrade is in progress.");
+            throw new InvalidOperationException($"Upgrading {Name}: the handle is already upgraded, or an upgrade is in progress.");
         HeldLock? writer = null;
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(_disposed.Token, cancellationToken);
         try
@@ -65,6 +65,6 @@ internal sealed class UpgradeableProviderHandle(string name, NamedLock target, H
         ObjectDisposedException.ThrowIf(_disposed.IsCancellationRequested, this);
         if (IsHeld) return;
         throw new MembershipException(
-            MembershipReason.NotPossibleNow, $"Upgrading {name}: the read lock was lost. Acquire the lock again and repeat the read.");
+            MembershipReason.NotPossibleNow, $"Upgrading {Name}: the read lock was lost. Acquire the lock again and repeat the read.");
     }
 }

@@ -256,7 +256,9 @@ public sealed class TestCluster : IAsyncDisposable
         };
         lock (_world.Gate)
         {
-            var client = MembershipClient.Create(options, () => new Random(_seed), CreateCallInvoker(node, application, lease));
+            var client = MembershipClient.Create(
+                options, () => new Random(_seed), CreateCallInvoker(node, application, lease),
+                configured.LockLease is null ? CreateCallInvoker(node, application, MembershipClient.ProviderLease) : null);
             _clients.Add(client);
             return client;
         }

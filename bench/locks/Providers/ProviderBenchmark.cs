@@ -15,12 +15,12 @@ internal sealed class ProviderBenchmark(LoopbackCluster cluster, int nodes, int 
         await using var redis = await DatabaseServer.StartRedisAsync();
         await using var postgres = await DatabaseServer.StartPostgresAsync();
         await using ProviderWorkload
-            cached = new(ProviderKind.Membership, GetDaemonSocket),
-            uncached = new(ProviderKind.MembershipUncached, GetDaemonSocket),
+            leased = new(ProviderKind.Membership, GetDaemonSocket),
+            cached = new(ProviderKind.MembershipCached, GetDaemonSocket),
             redisDefault = new(ProviderKind.Redis, _ => redis.RedisSocket),
             redisTuned = new(ProviderKind.RedisTuned, _ => redis.RedisSocket),
             advisory = new(ProviderKind.Postgres, _ => postgres.Folder);
-        await CompareAsync([cached, uncached, redisDefault, redisTuned, advisory]);
+        await CompareAsync([leased, cached, redisDefault, redisTuned, advisory]);
     }
 
     private string GetDaemonSocket(int client) => cluster.GetSocketPath((client % nodes) + 1);

@@ -12,7 +12,7 @@ namespace Membership.Bench.Locks.Providers;
 internal enum ProviderKind
 {
     Membership,
-    MembershipUncached,
+    MembershipCached,
     Redis,
     RedisTuned,
     Postgres,
@@ -25,9 +25,9 @@ internal sealed record ProviderClient(IDistributedLockProvider Provider, IAsyncD
     {
         switch (kind)
         {
-            case ProviderKind.Membership or ProviderKind.MembershipUncached:
-                var client = MembershipClient.Create(
-                    new MembershipClientOptions { Endpoint = socket, KeepsLocks = kind == ProviderKind.Membership });
+            case ProviderKind.Membership or ProviderKind.MembershipCached:
+                TimeSpan? lease = kind == ProviderKind.MembershipCached ? TimeSpan.Zero : null;
+                var client = MembershipClient.Create(new MembershipClientOptions { Endpoint = socket, LockLease = lease });
                 return new(new MembershipDistributedSynchronizationProvider(client), client);
             case ProviderKind.Redis or ProviderKind.RedisTuned:
                 var redis = ConnectionMultiplexer.Connect(
@@ -43,7 +43,7 @@ internal sealed record ProviderClient(IDistributedLockProvider Provider, IAsyncD
 
     public ValueTask DisposeAsync() => Connection?.DisposeAsync() ?? ValueTask.CompletedTask;
 
-    /// <summary>Sets an expiry close to Membership's lease, and polls as often as a .NET timer can.</summary>
+    /// <summary>Sets an expiry close to Membership's ordinary lease, and polls as often as a .NET timer can.</summary>
     private static void TuneRedis(RedisDistributedSynchronizationOptionsBuilder options) =>
         options.Expiry(TimeSpan.FromSeconds(1)).BusyWaitSleepTime(TimeSpan.FromMilliseconds(1), TimeSpan.FromMilliseconds(2));
 }

@@ -26,7 +26,13 @@ internal sealed class DaemonSelector : IDisposable
     private int _isMonitoring;
 
     /// <summary>Uses one daemon over a transport that the caller owns. It is never probed.</summary>
-    public DaemonSelector(CallInvoker calls) => (Calls, Locks) = (calls, new LockDaemons([calls], null, StartMonitoring, CheckAsync));
+    /// <param name="calls">The transport.</param>
+    /// <param name="providerCalls">The transport of <see cref="ProviderLocks"/>, or null for none.</param>
+    public DaemonSelector(CallInvoker calls, CallInvoker? providerCalls = null)
+    {
+        (Calls, Locks) = (calls, CreateLockDaemons([calls]));
+        if (providerCalls is not null) ProviderLocks = CreateLockDaemons([providerCalls]);
+    }
 
     public DaemonSelector(MembershipClientOptions options)
     {
@@ -43,13 +49,17 @@ internal sealed class DaemonSelector : IDisposable
             _channels.Add(ClientChannel.Open(address, token => ConnectAsync(options, token), Endpoint.MaxReceiveBytes));
         }
 
-        (Calls, Locks) = (_channels[^1].CreateCallInvoker(), new LockDaemons(daemons, FastPathAddress, StartMonitoring, CheckAsync));
+        (Calls, Locks) = (_channels[^1].CreateCallInvoker(), CreateLockDaemons(daemons));
+        if (options.LockLease is null) ProviderLocks = CreateLockDaemons(daemons);
     }
 
     /// <summary>Makes calls to the chosen daemon. They fail with UNAVAILABLE when the client leaves it.</summary>
     public CallInvoker Calls { get; }
 
     public LockDaemons Locks { get; }
+
+    /// <summary>The daemons for the session of <see cref="MembershipClient.ProviderLocks"/>, or null if that needs none.</summary>
+    public LockDaemons? ProviderLocks { get; }
 
     /// <summary>The address of the only daemon's fast path, or null.</summary>
     public FastPathAddress? FastPathAddress { get; }
@@ -66,6 +76,8 @@ internal sealed class DaemonSelector : IDisposable
         _isDisposed = true;
         foreach (var channel in _channels) channel.Dispose();
     }
+
+    private LockDaemons CreateLockDaemons(CallInvoker[] daemons) => new(daemons, FastPathAddress, StartMonitoring, CheckAsync);
 
     private void StartMonitoring()
     {
@@ -86,8 +98,10 @@ internal sealed class DaemonSelector : IDisposable
 
     private static Task? CheckDaemonsInUse(WeakReference<DaemonSelector> selector) =>
         selector.TryGetTarget(out var live) && !live._isDisposed
-            ? Task.WhenAll(live.Locks.GetDaemonsInUse().Append(live._current).Distinct().Select(live.CheckAsync))
+            ? Task.WhenAll(live.GetDaemonsInUse().Distinct().Select(live.CheckAsync))
             : null;
+
+    private int[] GetDaemonsInUse() => [.. Locks.GetDaemonsInUse(), .. ProviderLocks?.GetDaemonsInUse() ?? [], _current];
 
     private async Task CheckAsync(int daemon)
     {
@@ -97,6 +111,7 @@ internal sealed class DaemonSelector : IDisposable
         {
             MoveCalls(daemon, better);
             Locks.Leave(daemon, better);
+            ProviderLocks?.Leave(daemon, better);
         }
         else Interlocked.Exchange(ref _silence, new(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();
     }

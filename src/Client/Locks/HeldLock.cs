@@ -17,9 +17,11 @@ public sealed class HeldLock : IHeldLock
     private readonly LockSession _session;
     private readonly ulong _requestNumber;
     private LockTelemetry.Hold? _measurement;
+    private HeldLock? _first;   // The first lock of the same unit of work, which has the flag below for all of them.
+    private volatile bool _isLossHandled;
 
     internal HeldLock(LockSession session, ulong request, ClientLockEntry entry, ulong token) =>
-        (_session, _requestNumber, Entry, FencingToken) = (session, request, entry, token);
+        (_session, _requestNumber, Entry, Token) = (session, request, entry, token);
 
     /// <summary>The name of the lock.</summary>
     public string Name => Entry.Spec.Name;
@@ -33,7 +35,14 @@ public sealed class HeldLock : IHeldLock
     /// Tokens exceed 2^53. Send and store them as 64-bit integers or as strings: JavaScript, Lua and many JSON parsers round such
     /// numbers, so that successive tokens compare as equal and a stale writer is accepted.
     /// </remarks>
-    public ulong FencingToken { get; }
+    public ulong FencingToken
+    {
+        get
+        {
+            MarkLossHandled();
+            return Token;
+        }
+    }
 
     /// <summary>
     /// A token that is canceled when the lock is lost or the client is disposed. Stop the protected work when it fires. The loss is
@@ -43,14 +52,29 @@ public sealed class HeldLock : IHeldLock
     /// Each lock has its own token, so a slow callback does not delay the notification for other locks. Cancellation does not depend on the
     /// thread pool; callbacks run on SDK threads. An exception from a callback is reported through <see cref="ClientTelemetry"/>.
     /// </remarks>
-    public CancellationToken Lost => _session.GetLostToken(_requestNumber, this);
+    public CancellationToken Lost
+    {
+        get
+        {
+            MarkLossHandled();
+            return _session.GetLostToken(_requestNumber, this);
+        }
+    }
 
     /// <summary>
     /// Whether the lock is held at this instant. It checks the lease against the clock, so it is correct even right after a process pause.
     /// The lock can be lost at any time after the check. To prove that the lock was held at some moment, take the timestamp first and then
     /// read this property.
     /// </summary>
-    public bool IsHeld => _session.IsHeld(_requestNumber, this);
+    public bool IsHeld
+    {
+        get
+        {
+            if (_session.IsHeld(_requestNumber, this)) return true;
+            if (IsLost) MarkLossHandled();
+            return false;
+        }
+    }
 
     /// <summary>
     /// The value last stored with <see cref="Write"/>. Empty if none was stored since the lock last had no holder or waiter.
@@ -70,6 +94,9 @@ public sealed class HeldLock : IHeldLock
     internal MembershipException? InternalError => _session.Failure is { Reason: MembershipReason.Internal } failure ? failure : null;
 
     internal ClientLockEntry Entry { get; }
+
+    /// <summary>The value of <see cref="FencingToken"/>, for uses that protect no work.</summary>
+    internal ulong Token { get; }
 
     /// <summary>The loss notifications, created on first use. Guarded by the session's lock.</summary>
     internal LockLossSignals? LossSignals { get; set; }
@@ -123,12 +150,11 @@ public sealed class HeldLock : IHeldLock
     /// Releases the lock and returns immediately. By default the client caches the lock until another client requests it, so that
     /// reacquiring it needs no message.
     /// </summary>
-    public ValueTask DisposeAsync()
-    {
-        if (_measurement is not null) EndMeasurement(IsLost);
-        _session.Release(_requestNumber, this);
-        return ValueTask.CompletedTask;
-    }
+    /// <exception cref="MembershipException">
+    /// The lock was lost (error code <c>LOCKS_LOST</c>), and the program has read neither <see cref="Lost"/> nor
+    /// <see cref="FencingToken"/>, nor learned of the loss from another member. The lock is released all the same.
+    /// </exception>
+    public ValueTask DisposeAsync() => Release() ? ValueTask.CompletedTask : ReportUnhandledLoss();
 
     void IHeldLock.Write(ReadOnlyMemory<byte> value) => Write(value.Span);
 
@@ -137,6 +163,36 @@ public sealed class HeldLock : IHeldLock
 
     async Task<IHeldLock> IHeldLock.AcquireAlsoAsync(string name, TimeSpan timeout, CancellationToken cancellationToken) =>
         await AcquireAlsoAsync(name, timeout, cancellationToken).ConfigureAwait(false);
+
+    /// <summary>Releases the lock without blocking or throwing. Returns false if it had been lost.</summary>
+    internal bool Release()
+    {
+        if (_measurement is not null) EndMeasurement(IsLost);
+        return _session.Release(_requestNumber, this);
+    }
+
+    /// <summary>Returns a failed task for a lost lock, unless the program deals with the loss of its unit of work.</summary>
+    internal ValueTask ReportUnhandledLoss()
+    {
+        if ((_first ?? this)._isLossHandled) return ValueTask.CompletedTask;
+        MarkLossHandled();
+        return ValueTask.FromException(CreateLostException(Name));
+    }
+
+    /// <summary>Describes a loss that the program has not noticed.</summary>
+    internal MembershipException CreateLostException(string name) =>
+        new(
+            MembershipReason.NotPossibleNow,
+            $"Lock {name} was lost before it was released, so another client may have held it at the same time. "
+            + "Pass its loss token to the work, or its fencing token to the storage.",
+            _session.Failure)
+        { ErrorCode = DaemonErrorCodes.LocksLost };
+
+    /// <summary>Adds the lock to another's unit of work. All its locks are lost together, so one token covers them all.</summary>
+    internal void JoinWorkOf(HeldLock other) => _first = other._first ?? other;
+
+    /// <summary>Records that the program watches for a loss, is fenced against it, or has learned of it.</summary>
+    internal void MarkLossHandled() => (_first ?? this)._isLossHandled = true;
 
     internal void BeginMeasurement(LockTelemetry.Hold measurement)
     {
@@ -154,7 +210,11 @@ public sealed class HeldLock : IHeldLock
     }
 
     /// <summary>Arranges for the source to be canceled when this lock is lost. Returns false if it is already lost.</summary>
-    internal bool TryCancelOnLoss(CancellationTokenSource source) => _session.TryCancelOnLoss(_requestNumber, this, source);
+    internal bool TryCancelOnLoss(CancellationTokenSource source)
+    {
+        MarkLossHandled();
+        return _session.TryCancelOnLoss(_requestNumber, this, source);
+    }
 
     /// <summary>Writes a valid value. Returns false if the lock is no longer held.</summary>
     internal bool TryWrite(byte[] value) => _session.WriteLockValue(_requestNumber, this, value);
@@ -174,7 +234,9 @@ public sealed class HeldLock : IHeldLock
         var acquiring = LockTelemetry.IsEnabled
             ? LockTelemetry.MeasureAsync([spec], RequestAlsoAsync, cancellationToken)
             : RequestAlsoAsync([spec], cancellationToken);
-        return (await acquiring.ConfigureAwait(false))?[0];
+        var added = (await acquiring.ConfigureAwait(false))?[0];
+        added?.JoinWorkOf(this);
+        return added;
     }
 
     private async Task<IReadOnlyList<HeldLock>?> RequestAlsoAsync(IReadOnlyList<LockRequestSpec> specs, CancellationToken cancellationToken)
@@ -186,6 +248,9 @@ public sealed class HeldLock : IHeldLock
             : outcome.Held ?? throw CreateNotHeldException();
     }
 
-    private MembershipException CreateNotHeldException() =>
-        new(MembershipReason.NotPossibleNow, $"Lock {Name}: this client no longer holds it.");
+    private MembershipException CreateNotHeldException()
+    {
+        if (IsLost) MarkLossHandled();   // A second exception from the disposal would replace this one.
+        return new(MembershipReason.NotPossibleNow, $"Lock {Name}: this client no longer holds it.");
+    }
 }

@@ -13,6 +13,7 @@ public sealed class HeldLocks : IReadOnlyList<HeldLock>, IHeldLocks
     internal HeldLocks(IReadOnlyList<HeldLock> locks)
     {
         _locks = locks;
+        foreach (var held in locks.Skip(1)) held.JoinWorkOf(locks[0]);
 
         // Register with every lock, because one that is released individually no longer reports a loss.
         _lost = new Lazy<CancellationToken>(CreateLostToken);
@@ -44,9 +45,16 @@ public sealed class HeldLocks : IReadOnlyList<HeldLock>, IHeldLocks
     IEnumerator IEnumerable.GetEnumerator() => GetEnumerator();
 
     /// <summary>Releases all the locks and returns immediately.</summary>
-    public async ValueTask DisposeAsync()
+    /// <inheritdoc cref="HeldLock.DisposeAsync" path="/exception"/>
+    public ValueTask DisposeAsync()
     {
-        foreach (var held in _locks) await held.DisposeAsync().ConfigureAwait(false);
+        HeldLock? lost = null;
+        foreach (var held in _locks)
+        {
+            if (!held.Release()) lost ??= held;
+        }
+
+        return lost?.ReportUnhandledLoss() ?? ValueTask.CompletedTask;
     }
 
     private CancellationToken CreateLostToken()

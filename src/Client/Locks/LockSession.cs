@@ -37,6 +37,7 @@ internal sealed partial class LockSession : IAsyncDisposable
     private int _grantedLockCount;
     private bool _hasEnded;
     private bool _isClosing;
+    private bool _wasClosedInTime;   // The application disposed the client while the lease was valid.
     private bool _awaitsCoverage;   // A grant waits for the chosen lease.
 
     /// <param name="daemons">The daemons that can host the session.</param>
@@ -46,7 +47,7 @@ internal sealed partial class LockSession : IAsyncDisposable
     {
         (_daemons, _options, _time, _chosenLease) = (daemons, options, options.TimeProvider, new ChosenLeaseTerms(options));
         _hello = new LockHello { Client = options.CreateIdentity(), GuardPid = (uint)guardProcessId, StartTicks = OwnProcess.StartTicks };
-        _hello.ExplicitClose = true;
+        (_hello.ExplicitClose, _hello.DefaultLeaseMs) = (true, options.DefaultLeaseMilliseconds);
         if (options.LockLease is not null) _hello.LeaseMs = options.LeaseMilliseconds;
         _leaseExpiry = new CancellationTokenSource(Timeout.InfiniteTimeSpan, TimerThread.ForBlockingCallbacks(_time));
         _internalErrors = new InternalErrorRetryBudget(options);
@@ -131,16 +132,19 @@ internal sealed partial class LockSession : IAsyncDisposable
         return new LockOutcome(Array.ConvertAll(wanted, static one => one.Entry.ActiveHandle!), null);
     }
 
-    public void Release(ulong request, HeldLock held)
+    /// <summary>Releases a lock. Returns false if it had been lost, other than by the disposal of the client.</summary>
+    public bool Release(ulong request, HeldLock held)
     {
         lock (_gate)
         {
-            if (_hasEnded || !IsHolder(request, held)) return;
-            var entry = held.Entry;
+            if (!IsHolder(request, held)) return true;
+            if (_hasEnded) return _wasClosedInTime;
+            var (entry, isInTime) = (held.Entry, RemainingLease > TimeSpan.Zero);
             entry.ReleaseHandle(_time.GetTimestamp());
             if (entry.IsWantedByOtherClient || !IsCacheable(entry.Spec) || !entry.CanReacquire || _cachedLocks.Count >= CachedLocksMax
                 || entry.Coverage != LockCoverage.Unspecified || !_cachedLocks.TryAdd((entry.Spec.Name, entry.Spec.Mode), request))
                 ReleaseToDaemon(request);
+            return isInTime;
         }
     }
 
@@ -236,6 +240,7 @@ internal sealed partial class LockSession : IAsyncDisposable
             endsLease = !_hasEnded && _daemons.Count > 1 && _chosenLease.MayBlockOthers;
             (last, left, isInUse, _isClosing) =
                 (_call, RemainingLease, _locks.Values.Any(static entry => entry.ActiveHandle is not null), true);
+            _wasClosedInTime = !_hasEnded && left > TimeSpan.Zero;
         }
 
         if (left > Delays.ClampDelay(_options.CallTimeout)) left = Delays.ClampDelay(_options.CallTimeout);

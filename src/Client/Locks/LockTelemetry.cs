@@ -54,7 +54,7 @@ internal static class LockTelemetry
     {
         private readonly long _started = Stopwatch.GetTimestamp();
         private readonly Activity? _span = ClientTelemetry.StartDetachedSpan("membership lock hold", ActivityKind.Internal)
-            ?.SetTag(NameTag, held.Name).SetTag("membership.lock.fencing_token", $"{held.FencingToken}");
+            ?.SetTag(NameTag, held.Name).SetTag("membership.lock.fencing_token", $"{held.Token}");
 
         public void End(bool isLost)
         {

@@ -68,8 +68,9 @@ internal sealed class ShardCountGate(ShardLayout layout, LockClient locks)
         try
         {
             var held = await locks.AcquireAsCandidateAsync(instance.Name, LockMode.ProtectedRead, cancellationToken).ConfigureAwait(false);
-            await using (held.ConfigureAwait(false))
-                return ServiceNames.DecodeValue(instance.Holders[0].Token, held.Value.Span) == ShardAvailability.Leaving;
+            var value = held.Value;
+            held.Release();   // The lock protects no work, so its loss does not matter.
+            return ServiceNames.DecodeValue(instance.Holders[0].Token, value.Span) == ShardAvailability.Leaving;
         }
         catch (Exception failure) when (failure is MembershipException or OperationCanceledException)
         {

@@ -64,6 +64,81 @@ public sealed class ProviderTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Default_lease_outlasts_a_partition_that_ends_the_other_locks_of_the_client()
+    {
+        await using var own = await _cluster.Client(1).Locks.AcquireAsync("own");
+        await using var handle = await On(1).AcquireLockAsync(Name);
+        var (ownLost, lost) = (own.Lost, handle.HandleLostToken);
+
+        _cluster.Partition([1], [2, 3]);
+        await _cluster.AdvanceAsync(TimeSpan.FromSeconds(25));
+
+        Assert.Equal((true, false), (ownLost.IsCancellationRequested, lost.IsCancellationRequested));
+        Assert.Null(await On(2).TryAcquireLockAsync(Name));
+        await _cluster.AdvanceAsync(TimeSpan.FromSeconds(6));
+        await Waits.UntilCanceledAsync(lost);
+    }
+
+    [Fact]
+    public async Task Lease_of_the_client_replaces_the_default()
+    {
+        var provider = new MembershipDistributedSynchronizationProvider(_cluster.NewClient(1, TimeSpan.Zero));
+        await using var handle = await provider.AcquireLockAsync(Name);
+
+        _cluster.Partition([1], [2, 3]);
+        await _cluster.AdvanceAsync(TimeSpan.FromSeconds(5));
+
+        await Waits.UntilCanceledAsync(handle.HandleLostToken);
+    }
+
+    [Theory]
+    [InlineData(Access.Lock)]
+    [InlineData(Access.Semaphore)]
+    [InlineData(Access.Read)]
+    [InlineData(Access.Write)]
+    [InlineData(Access.Upgradeable)]
+    public async Task Disposing_a_lost_handle_throws_once(Access access)
+    {
+        var blocking = await Primitive.Create(On(1), access, Name).HoldAsync();
+        var asynchronous = await Primitive.Create(On(1), access, "other").HoldAsync();
+        if (blocking is IDistributedLockUpgradeableHandle upgradeable) await upgradeable.UpgradeToWriteLockAsync(Waits.Deadline);
+        Assert.True(((IFencedHandle)blocking).IsHeld);
+
+        await IsolateFirstNodeAsync();
+
+        var failure = Assert.Throws<MembershipException>(blocking.Dispose);
+        Assert.Equal("LOCKS_LOST", failure.ErrorCode);
+        Assert.StartsWith("Lock orders was lost", failure.Message, StringComparison.Ordinal);
+        await Assert.ThrowsAsync<MembershipException>(asynchronous.DisposeAsync().AsTask);
+        Assert.Null(Record.Exception(blocking.Dispose));
+    }
+
+    [Fact]
+    public async Task Disposing_a_lost_handle_does_not_throw_after_the_program_has_read_a_token_or_seen_the_loss()
+    {
+        var handles = await Task.WhenAll(Enumerable.Range(0, 3).Select(index => On(1).AcquireWriteLockAsync($"lock{index}").AsTask()));
+        _ = handles[0].HandleLostToken;
+        _ = handles[1].GetFencingToken();
+
+        await IsolateFirstNodeAsync();
+
+        Assert.False(((IFencedHandle)handles[2]).IsHeld);
+        Assert.All(handles, static handle => Assert.Null(Record.Exception(handle.Dispose)));
+    }
+
+    [Fact]
+    public async Task Disposing_the_client_releases_the_locks_of_its_providers()
+    {
+        var client = _cluster.NewClient(1);
+        var handle = await new MembershipDistributedSynchronizationProvider(client).AcquireLockAsync(Name);
+
+        await client.DisposeAsync();
+
+        await using var next = await On(2).AcquireLockAsync(Name, Waits.Deadline);
+        Assert.Null(Record.Exception(handle.Dispose));
+    }
+
+    [Fact]
     public async Task Waiting_upgrade_fails_when_the_handle_is_lost()
     {
         await using var reader = await On(2).AcquireReadLockAsync(Name);
@@ -174,7 +249,7 @@ public sealed class ProviderTests : IAsyncLifetime
     private Task IsolateFirstNodeAsync()
     {
         _cluster.Partition([1], [2, 3]);
-        return _cluster.AdvanceAsync(TimeSpan.FromSeconds(5));
+        return _cluster.AdvanceAsync(TimeSpan.FromSeconds(40));
     }
 
     private Task WaitForWaitersAsync(int count) => Eventually.HoldsAsync($"{count} waiters", Waits.Deadline, async () =>

@@ -86,8 +86,9 @@ internal static class LockBenchCommand
             while (!stop.IsCancellationRequested)
             {
                 var startedAt = Stopwatch.GetTimestamp();
-                await using var held = await client.Locks.AcquireAsync(name, stop);
+                var held = await client.Locks.AcquireAsync(name, stop);
                 latencies.Add((long)Stopwatch.GetElapsedTime(startedAt).TotalNanoseconds);
+                held.Release();   // The lock protects no work, so its loss does not end the measurement.
             }
         }
         catch (OperationCanceledException) when (stop.IsCancellationRequested)

@@ -60,6 +60,7 @@ internal static class LockRunCommand
         using var guard = CommandGuardConnection.Start(Path.Combine(host.ProgramDirectory, "mbr"));
         daemon.Locks.GuardProcessId = guard.GuardProcessId;
         await using var held = await acquire();
+        held.MarkLossHandled();   // LockedCommand reports a loss, with its own exit code.
         using var locked = new LockedCommand(
             held, guard, host.GetEnvironmentVariable("MBR_KEEPER") is { Length: > 0 } keeper ? keeper : LockedCommand.DefaultKeeperSocket);
         return await locked.RunAsync(command, cancellationToken);

@@ -33,7 +33,7 @@ internal sealed class LeasedLockService(
         if (request.Session.Length > 0)
             throw ApiErrors.InvalidArgument("LOCK_INVALID", "a lock with lease_ms has a session of its own; leave session empty");
         var acquire = UnaryLockService.CreateAcquire(request);
-        var duration = leases.Choose(request.LeaseMs, isWatched: false, hasResumed: false);
+        var duration = leases.Choose(request.LeaseMs, defaultMilliseconds: 0, isWatched: false, hasResumed: false);
         var (client, began) = await InvokeAsync(loop =>
         {
             var opened = Open(loop, null, caller, duration);
@@ -131,7 +131,7 @@ internal sealed class LeasedLockService(
     /// <summary>Not cancellable, because a session that has been asked for its lock never ends without the answer.</summary>
     private async Task<LeasedLockClient> FindOrReclaimAsync(LeasedLockName name, ClientDescription caller)
     {
-        var duration = leases.Choose(name.Milliseconds, isWatched: false, hasResumed: true);
+        var duration = leases.Choose(name.Milliseconds, defaultMilliseconds: 0, isWatched: false, hasResumed: true);
         var client = await InvokeAsync(loop =>
         {
             if (_clientsByLease.TryGetValue(name.Lease, out var known)) return known;

@@ -253,7 +253,8 @@ internal sealed class LockApi : Proto.LockService.LockServiceBase
         client.IsSocketPeer = ProcessStart.Matches(observed.ProcessId, hello.Client?.Pid ?? 0, hello.StartTicks);
         var processes = client.IsSocketPeer is true ? ClientProcesses.Capture(session.Node, (int)observed.ProcessId, hello.GuardPid) : null;
         var profile = new ClientProfile(ClientIdentities.FromProto(hello.Client, observed), processes?.ToBytes() ?? []);
-        var lease = _leases.Choose(hello.HasLeaseMs ? hello.LeaseMs : null, isWatched: processes is not null, client.HasResumed);
+        var lease = _leases.Choose(
+            hello.HasLeaseMs ? hello.LeaseMs : null, hello.DefaultLeaseMs, isWatched: processes is not null, client.HasResumed);
         return _host.InvokeAsync(
             loop =>
             {

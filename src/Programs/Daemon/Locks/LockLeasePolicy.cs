@@ -18,15 +18,15 @@ internal sealed class LockLeasePolicy(Func<TimeSpan> readLimit, bool isDevelopme
 
     /// <summary>Returns the lease that a client has chosen, or the default.</summary>
     /// <param name="milliseconds">The client's choice, or null if it has none.</param>
+    /// <param name="defaultMilliseconds">What the client's library asks for without a choice. The limit shortens it.</param>
     /// <param name="isWatched">True if the daemon can see the client's process exit.</param>
     /// <param name="hasResumed">True if the client holds locks already, which a limit that was lowered since must not cost it.</param>
     /// <exception cref="global::Grpc.Core.RpcException">The choice is above the limit.</exception>
-    public TimeSpan Choose(uint? milliseconds, bool isWatched, bool hasResumed)
+    public TimeSpan Choose(uint? milliseconds, uint defaultMilliseconds, bool isWatched, bool hasResumed)
     {
-        if (milliseconds is not { } chosen)
-            return !isDevelopment ? TimeSpan.Zero : isWatched ? LocalDevelopmentLease : RemoteDevelopmentLease;
-        var (lease, limit) = (TimeSpan.FromMilliseconds(chosen), readLimit());
-        if (lease > limit) lease = hasResumed ? limit : throw LockErrors.LeaseTooLong(lease, limit);
+        if (milliseconds is null && isDevelopment) return isWatched ? LocalDevelopmentLease : RemoteDevelopmentLease;
+        var (lease, limit) = (TimeSpan.FromMilliseconds(milliseconds ?? defaultMilliseconds), readLimit());
+        if (lease > limit) lease = hasResumed || milliseconds is null ? limit : throw LockErrors.LeaseTooLong(lease, limit);
         // After a restart, only the duration distinguishes a chosen lease from the default.
         return GetReturnTimeout(lease) is null ? lease : lease + TimeSpan.FromMilliseconds(1);
     }

@@ -2,7 +2,7 @@ using Membership.Daemon.Locks;
 
 namespace Membership.Daemon.Tests.Locks;
 
-/// <summary>Tests which leases a restarted development daemon may end early.</summary>
+/// <summary>Tests which lease a client gets, and which leases a restarted development daemon may end early.</summary>
 public sealed class LockLeasePolicyTests
 {
     [Theory]
@@ -14,6 +14,19 @@ public sealed class LockLeasePolicyTests
     {
         var policy = new LockLeasePolicy(static () => TimeSpan.FromHours(1), isDevelopment: true);
 
-        Assert.Equal(hasTimeout, policy.GetReturnTimeout(policy.Choose(chosen, isWatched, hasResumed: false)) is not null);
+        Assert.Equal(hasTimeout, policy.GetReturnTimeout(policy.Choose(chosen, 30_000, isWatched, hasResumed: false)) is not null);
+    }
+
+    [Theory]
+    [InlineData(null, 30_000U, 60, 30)]
+    [InlineData(null, 30_000U, 10, 10)]
+    [InlineData(null, 30_000U, 0, 0)]
+    [InlineData(null, 0U, 60, 0)]
+    [InlineData(0U, 30_000U, 60, 0)]
+    public void Default_of_a_library_yields_to_a_choice_and_to_the_limit(uint? chosen, uint preset, int limitSeconds, int seconds)
+    {
+        var policy = new LockLeasePolicy(() => TimeSpan.FromSeconds(limitSeconds), isDevelopment: false);
+
+        Assert.Equal(TimeSpan.FromSeconds(seconds), policy.Choose(chosen, preset, isWatched: true, hasResumed: false));
     }
 }

@@ -4,10 +4,14 @@ using Membership.Namespaces;
 
 namespace Membership.DistributedLock.Tests.Backends;
 
-/// <summary>Three real daemons on the loopback interface.</summary>
+/// <summary>Three real daemons on the loopback interface, whose limit shortens the provider's lease and thus each disruption.</summary>
 public sealed class DaemonBackend : IBackend
 {
-    private readonly LoopbackCluster _cluster = new() { ExtraArguments = static _ => ["--allow-fault-injection"] };
+    private readonly LoopbackCluster _cluster = new(nodes: 3, "api: { lock_lease_max: 3s }\n")
+    {
+        ExtraArguments = static _ => ["--allow-fault-injection"],
+    };
+
     private readonly List<MembershipClient> _clients = [];
 
     public async Task InitializeAsync()

@@ -15,7 +15,7 @@ public sealed class InMemoryBackend : IBackend
     public async Task DisruptFirstClientAsync(Task noticed)
     {
         _cluster.Partition([1], [2, 3]);
-        await _cluster.AdvanceAsync(TimeSpan.FromSeconds(5));
+        await _cluster.AdvanceAsync(TimeSpan.FromSeconds(40));
         _cluster.Heal();
         await _cluster.SettleAsync();
         await noticed;
