@@ -232,7 +232,7 @@ public sealed class ResourceClient : IResourceClient
 
     /// <summary>
     /// Confirms that a missing node runs nothing (manual fencing), so that its exclusive resources may start elsewhere. If the node is
-    /// still running them, they will run twice (split brain).
+    /// still running them, they will run twice (split brain). The call fails if the daemon that was lost is found to exist still.
     /// </summary>
     /// <returns>The resource table immediately after the change.</returns>
     public async Task<ResourceTable> ConfirmDownAsync(uint node, CancellationToken cancellationToken = default)

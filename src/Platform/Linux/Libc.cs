@@ -42,6 +42,7 @@ public static unsafe partial class Libc
     public const int TcpKeepIdle = 4;
     public const int TcpKeepInterval = 5;
     public const int TcpKeepCount = 6;
+    private const int TcpInfo = 11;
 
     public const int SolUdp = 17;
     public const int UdpSegment = 103;
@@ -180,6 +181,19 @@ public static unsafe partial class Libc
         var value = 0;
         var length = (uint)sizeof(int);
         return GetOption(descriptor, level, option, &value, &length) == 0 ? value : 0;
+    }
+
+    /// <summary>Returns the time since a TCP connection last received an acknowledgement, or null if it is not established.</summary>
+    public static TimeSpan? GetTimeSinceTcpAcknowledgement(int descriptor)
+    {
+        // The offsets of tcpi_state and tcpi_last_ack_recv in struct tcp_info, and the value of TCP_ESTABLISHED.
+        const int State = 0, LastAcknowledgement = 56, Established = 1;
+        const uint Bytes = LastAcknowledgement + sizeof(uint);
+        var info = stackalloc uint[(int)Bytes / sizeof(uint)];
+        var length = Bytes;
+        return GetOption(descriptor, SolTcp, TcpInfo, info, &length) == 0 && length == Bytes && ((byte*)info)[State] == Established
+            ? TimeSpan.FromMilliseconds((long)info[LastAcknowledgement / sizeof(uint)])
+            : null;
     }
 
     /// <summary>

@@ -93,7 +93,8 @@ internal sealed class DaemonModules
                 new LockLeasePolicy(() => Driver.Offered.Api.LockLeaseMax, parts.CommandLine.IsDevelopment), fastPath),
             Keeper,
             new ResourceModule(
-                node, records.Resources, operations, () => keeper.Link.Consumers, () => Driver.Offered, CreateOutputSource()),
+                node, records.Resources, operations, () => keeper.Link.Consumers, () => Driver.Offered, CreateOutputSource(),
+                CreateLostDaemonSearch()),
             parts.Messages.CreateModule(RingHost),
             new FencingModule(node, records.Resources, keeper.Fencing, operations),
             checkTrials,
@@ -173,6 +174,13 @@ internal sealed class DaemonModules
             slowClients)
         { FastPath = fastPath, OnJoining = replicas.OnJoining };
         return new GroupApi(services, leaving);
+    }
+
+    private LostDaemonSearch CreateLostDaemonSearch()
+    {
+        var search = new LostDaemonSearch(_parts.DaemonContext, _parts.RingRecords.States, _parts.Messages, TimeProvider.System);
+        _parts.Messages.Received += search.OnMessage;
+        return search;
     }
 
     private RecentOutputSource CreateOutputSource()

@@ -49,7 +49,8 @@ internal static class CommandNotes
         ("node standby", "Resources that a hold keeps on the node stay there, and the command names them."),
         ("node confirm-down",
             "The confirmation covers only the current absence, and also works for a node that was removed from the configuration. "
-            + "Confirm again if the nodes that received it are stopped. Without quorum, it is withdrawn after 30 s."),
+            + "Confirm again if the nodes that received it are stopped. Without quorum, it is withdrawn after 30 s. "
+            + "It is refused if the daemon that was lost is found to exist still."),
         ("fence",
             "`fence off` and `fence on` exit with 0 once the devices report the requested state, with 1 if they failed or a later "
             + "request overrode this one, and with 6 if the wait timed out while the operation continues."),

@@ -38,6 +38,10 @@ internal sealed class ResourceApi(
 
     private readonly StreamLimiter _watches = new(WatchesMax, "resources are being watched by");
     private readonly StreamLimiter _consumerStreams = new(ConsumerClientsMax, "resources are being served by");
+
+    /// <summary>Returns a member that has fresh evidence that the daemon with which a node was lost still exists, or null.</summary>
+    public Func<NodeId, CancellationToken, Task<NodeId?>> FindObserverOfDaemon { get; init; } =
+        static (_, _) => Task.FromResult<NodeId?>(null);
     private readonly CopyCommandChecks _copyChecks = new(configuration.GetDisplayName);
 
     /// <summary>Returns the content of this node's configuration file.</summary>
@@ -161,16 +165,21 @@ internal sealed class ResourceApi(
         Proto.ConfirmNodeDownRequest request, ServerCallContext context)
     {
         var node = FindNode(request.Node, Current.State.Awaited.Select(static absence => absence.Node));
+        if (!Current.State.IsPrimary) throw ResourceOperationSubmitter.CreateNotQuorateError();
+        if (await FindObserverOfDaemon(node, context.CancellationToken).WithStoppedAsRpcError() is { } observer)
+            throw getQuorum()?.View?.Members.Any(member => member.Node == node) == true ? RefuseMember() : Refuse(
+                $"its daemon still exists, because its host has just answered {NameOf(observer)} on that daemon's connection. "
+                + $"The daemon is frozen or cut off, and its resources may be running. Power {NameOf(node)} off, then repeat the command.");
         var known = await operations.SubmitAsync(
             new Operation.ConfirmDown(node), "the node might be running again by the time quorum returns", context.CancellationToken);
-        if (!known.State.ConfirmedDown.Contains(node))
-            throw RichError
-                .Of(
-                    StatusCode.FailedPrecondition, "NODE_PRESENT",
-                    $"node {NameOf(node)} cannot be confirmed down: it is a cluster member, or was one a moment ago. "
-                    + $"Use `mbr node standby {NameOf(node)}` to keep resources off it.")
-                .ToException();
+        if (!known.State.ConfirmedDown.Contains(node)) throw RefuseMember();
         return new Proto.ConfirmNodeDownResponse { Table = mapper.ToProto(known) };
+
+        RpcException RefuseMember() =>
+            Refuse($"it is a cluster member, or was one a moment ago. Use `mbr node standby {NameOf(node)}` to keep resources off it.");
+
+        RpcException Refuse(string reason) => RichError
+            .Of(StatusCode.FailedPrecondition, "NODE_PRESENT", $"node {NameOf(node)} cannot be confirmed down: {reason}").ToException();
     }
 
     public override Task<Proto.ExplainResourceResponse> ExplainResource(Proto.ExplainResourceRequest request, ServerCallContext context) =>

@@ -1,5 +1,6 @@
 using Grpc.Core;
 using Membership.Configuration;
+using Membership.Daemon.Fencing;
 using Membership.Daemon.Resources.Consumers;
 using Membership.Daemon.Views;
 using Membership.Failover;
@@ -18,12 +19,17 @@ internal delegate Task<V1.RecentOutput?> RecentOutputSource(
 /// <param name="getFile">Returns the latest valid configuration file.</param>
 internal sealed class ResourceModule(
     DaemonContext node, ResourceHistory resources, ResourceOperationSubmitter operations, Func<ConsumerResourceRunner?> getConsumers,
-    Func<ClusterConfiguration> getFile, RecentOutputSource readOutput) : IDaemonModule
+    Func<ClusterConfiguration> getFile, RecentOutputSource readOutput, LostDaemonSearch lostDaemons) : IDaemonModule
 {
     public void MapServices(IEndpointRouteBuilder services) =>
         services.MapGrpcService(new ResourceApi(
             operations, node.CurrentConfiguration, resources,
             new ResourceStateMapper(node.CurrentConfiguration, node.QuorumFormatter, node.QuorumHistory),
             node.QuorumFormatter, () => node.QuorumHistory.Current?.State)
-        { ReadFile = () => getFile().FileContent, GetConsumers = getConsumers, ReadOutput = readOutput });
+        {
+            ReadFile = () => getFile().FileContent,
+            GetConsumers = getConsumers,
+            ReadOutput = readOutput,
+            FindObserverOfDaemon = lostDaemons.FindObserverAsync,
+        });
 }

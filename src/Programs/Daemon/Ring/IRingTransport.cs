@@ -44,6 +44,14 @@ internal interface IRingTransport : IDisposable
     /// <summary>Returns the nodes whose tripwire connection the last wait found closed.</summary>
     NodeSet CollectClosedTripwires(Instant now);
 
+    /// <inheritdoc cref="Tripwires.Inspect"/>
+    TripwireState? InspectTripwire(Instant now, int position) => null;
+
+    /// <inheritdoc cref="Tripwires.SetProbing"/>
+    void SetTripwireProbing(int position, bool isProbing)
+    {
+    }
+
     /// <summary>
     /// Sends datagrams of <paramref name="segmentBytes"/> bytes each (the last may be shorter) to each target on one link.
     /// </summary>

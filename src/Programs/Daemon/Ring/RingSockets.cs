@@ -74,6 +74,10 @@ internal sealed class RingSockets : IRingTransport
     public NodeSet CollectClosedTripwires(Instant now) =>
         _poll.GetReadyEvents(_tripwiresPollIndex) != 0 ? _tripwires.CollectDisconnectedNodes(now) : NodeSet.Empty;
 
+    public TripwireState? InspectTripwire(Instant now, int position) => _tripwires.Inspect(now, position);
+
+    public void SetTripwireProbing(int position, bool isProbing) => _tripwires.SetProbing(position, isProbing);
+
     public void Transmit(LinkId link, NodeSet targets, ReadOnlySpan<byte> datagrams, int segmentBytes) =>
         _io.Transmit(link, targets, datagrams, segmentBytes);
 

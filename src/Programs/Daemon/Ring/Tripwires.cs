@@ -4,6 +4,11 @@ using Membership.Linux;
 
 namespace Membership.Daemon.Ring;
 
+/// <summary>An established tripwire to a peer.</summary>
+/// <param name="ConnectedAt">When this node saw it established.</param>
+/// <param name="AnsweredAt">When the peer's kernel last answered on it. The process that owns the other end existed then.</param>
+internal readonly record struct TripwireState(Instant ConnectedAt, Instant AnsweredAt);
+
 /// <summary>
 /// Maintains tripwires: idle TCP connections to the ring neighbours, on the same port numbers as the links. They carry no data and exist
 /// only to detect crashes. When a process dies, its kernel closes the connections, and the neighbours notice within a millisecond.
@@ -164,7 +169,7 @@ internal sealed unsafe class Tripwires : IDisposable
             if (!ready.Contains(_outgoing[i].Descriptor)) continue;
             if (_outgoing[i].Stage is Stage.Connecting)
             {
-                FinishConnecting(i);
+                FinishConnecting(now, i);
                 continue;
             }
 
@@ -181,6 +186,21 @@ internal sealed unsafe class Tripwires : IDisposable
         }
 
         return broken;
+    }
+
+    /// <summary>Returns the state of the connection to a peer's listener, or null if there is none.</summary>
+    /// <remarks>An accepted connection does not count, because any program on the peer's host may have opened it.</remarks>
+    public TripwireState? Inspect(Instant now, int position) =>
+        _outgoing[position] is { Stage: Stage.ConnectedNodes } connection
+        && Libc.GetTimeSinceTcpAcknowledgement(connection.Descriptor) is { } silence
+            ? new TripwireState(connection.ConnectedAt, now + -silence)
+            : null;
+
+    /// <summary>Has the kernel probe that connection every second, or at its usual interval again.</summary>
+    public void SetProbing(int position, bool isProbing)
+    {
+        if (_outgoing[position] is { Stage: Stage.ConnectedNodes, Descriptor: var descriptor })
+            Libc.TrySetSocketOption(descriptor, Libc.SolTcp, Libc.TcpKeepIdle, isProbing ? 1 : KeepAliveIdleSeconds);
     }
 
     /// <summary>Closes all listeners and connections, just as the kernel does when the process dies.</summary>
@@ -360,13 +380,13 @@ internal sealed unsafe class Tripwires : IDisposable
         Libc.TrySetSocketOption(descriptor, Libc.SolTcp, Libc.TcpKeepCount, KeepAliveProbeCount);
     }
 
-    private void FinishConnecting(int position)
+    private void FinishConnecting(Instant now, int position)
     {
         ref var connection = ref _outgoing[position];
         if (Libc.GetSocketOption(connection.Descriptor, Libc.SolSocket, Libc.SoError) == 0
             && _epoll.TryWatch(connection.Descriptor, DisconnectEvents))
         {
-            connection.Stage = Stage.ConnectedNodes;
+            (connection.Stage, connection.ConnectedAt) = (Stage.ConnectedNodes, now);
             return;
         }
 
@@ -396,6 +416,7 @@ internal sealed unsafe class Tripwires : IDisposable
         public Stage Stage;
         public long Attempts;
         public Instant NextAttemptAt;
+        public Instant ConnectedAt;
     }
 
     [StructLayout(LayoutKind.Auto)]

@@ -16,12 +16,14 @@ internal sealed class MembershipStatusTracker(NodeId self)
         new() { [self] = (NodeMembershipState.HeldOut, default) };
     private readonly Dictionary<NodeId, string> _absenceReasons = [];
     private readonly Dictionary<NodeId, Instant> _duplicateIdSeenAt = [];
+    private readonly Dictionary<NodeId, ulong> _lastIncarnations = [];
     private HashSet<NodeId> _members = [];
 
     /// <summary>Updates the node states after a regular view has been installed.</summary>
     public void OnViewInstalled(View view, Instant now)
     {
         _members = [.. view.Members.Select(m => m.Node)];
+        foreach (var member in view.Members) _lastIncarnations[member.Node] = member.Incarnation;
         foreach (var node in _states.Keys.Union(_members).ToList()) Refresh(node, now);
     }
 
@@ -49,6 +51,10 @@ internal sealed class MembershipStatusTracker(NodeId self)
     public string GetAbsenceReason(NodeId node, Instant now) =>
         _duplicateIdSeenAt.TryGetValue(node, out var seenAt) && now - seenAt < DuplicateIdReportPeriod ? "twins"
             : this[node].Standing == NodeMembershipState.Unreachable ? _absenceReasons.GetValueOrDefault(node, "") : "";
+
+    /// <summary>Returns true if this is the incarnation with which a node was last in a view of this daemon.</summary>
+    public bool WasLastMember(NodeId node, IncarnationId incarnation) =>
+        _lastIncarnations.TryGetValue(node, out var last) && last == incarnation.ShortId;
 
     /// <summary>The state of a node and the time at which it entered that state.</summary>
     public (NodeMembershipState Standing, Instant Since) this[NodeId node] => _states.GetValueOrDefault(node);
