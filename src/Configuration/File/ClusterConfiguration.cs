@@ -176,7 +176,10 @@ public sealed record ClusterConfiguration
     public bool NeedsKeeper => Resources.Count > 0 || Nodes.Any(static node => node.FencingLevels.Count > 0);
 
     /// <summary>Creates the plan for fencing the other nodes from the fence devices in this file.</summary>
-    public FencingPlan CreateFencingPlan(NodeId self) => new(
+    public FencingPlan CreateFencingPlan(NodeId self) =>
+        CreatePlanWithOwnTimes(self) with { Version7 = this.AtProtocolVersion(ProtocolVersions.V7).CreatePlanWithOwnTimes(self) };
+
+    private FencingPlan CreatePlanWithOwnTimes(NodeId self) => new(
         [
             .. Nodes.Where(node => node.Id != self && node.FencingLevels.Count > 0)
                 .Select(static node =>
@@ -258,7 +261,7 @@ public sealed record WatchdogConfiguration(string Device, bool IsTrusted);
 
 /// <summary>The <c>fencing</c> section of the configuration.</summary>
 /// <param name="Delay">
-/// When a two-node cluster is partitioned, how long the node that ran fewer resources waits before fencing the other. Must cover a view
+/// When a two-node cluster is partitioned, how long the node that ran fewer resources waits before fencing the other. It covers a view
 /// change plus either node's fencing time.
 /// </param>
 /// <param name="FencesForBlockedLocks">True to also fence a missing node when a client is waiting for a lock that the node holds.</param>
@@ -266,6 +269,12 @@ public sealed record FencingConfiguration(TimeSpan Delay, bool FencesForBlockedL
 {
     /// <summary>The default fencing settings.</summary>
     public static readonly FencingConfiguration Default = new(ConfigurationLimits.FencingDelayDefault, false);
+
+    /// <summary>The delay that follows from the times of <see cref="Version7Fencing"/>, or null if it is the same.</summary>
+    public TimeSpan? Version7Delay { get; init; }
+
+    /// <summary>True if the file sets a delay that is too short even for those times. A daemon of that version refuses it.</summary>
+    public bool IsDelayRefusedByVersion7 { get; init; }
 }
 
 /// <summary>The failure detection timeouts, from a named profile or from three custom values.</summary>

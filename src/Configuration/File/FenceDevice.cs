@@ -16,8 +16,14 @@ public sealed record FenceDevice(
     /// <summary>The absolute paths under <c>secret_files</c>, by parameter name.</summary>
     public IReadOnlyDictionary<string, string> SecretFiles { get; init; } = new Dictionary<string, string>();
 
-    /// <summary>True if the configuration sets <c>off_within</c> explicitly instead of using the default.</summary>
-    public bool HasExplicitOffTimeout { get; init; }
+    /// <summary>True if the configuration does not set <c>off_within</c>.</summary>
+    public bool HasDefaultOffTimeout { get; init; }
+
+    /// <summary>True if the operator states that this device's level cuts all power without the outlets of earlier levels.</summary>
+    public bool IsFallback { get; init; }
+
+    /// <summary>The address of the device, or empty. The keeper switches the outlets of one address one after the other.</summary>
+    public string Address => GetParameter("ip") ?? GetParameter("ipaddr") ?? "";
 
     /// <summary>
     /// True if the device is never used, because it is unclear which node it powers. See <see cref="SharedFenceDevices"/>.

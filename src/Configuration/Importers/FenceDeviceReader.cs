@@ -27,7 +27,7 @@ internal sealed partial class FenceDeviceReader(
     private static readonly string[] ReservedParameters =
     [
         "priority", "provides", "requires", "action", "option", "method", "help", "version", "delay", "password", "passwd",
-        "agent", "secret_file", "secret_files", "off_within", "after", "cuts",
+        "agent", "secret_file", "secret_files", "off_within", "as_fallback", "after", "cuts",
     ];
 
     private static readonly char[] ListSeparators = [' ', '\t', ',', ';'];

@@ -10,6 +10,9 @@ internal static partial class FenceTimeouts
     /// <summary>Pacemaker's default <c>stonith-timeout</c>.</summary>
     private static readonly TimeSpan DefaultStonithTimeout = TimeSpan.FromSeconds(60);
 
+    /// <summary>The time for logging in and for the status queries. A device with no longer timeout keeps the default.</summary>
+    private const double QuerySeconds = 10;
+
     /// <summary>
     /// The agent's own timeout parameters. They are passed to the agent, so <c>off_within</c> must be long enough to cover them.
     /// </summary>
@@ -37,13 +40,13 @@ internal static partial class FenceTimeouts
         var fencing = deviceTimeout ?? clusterTimeout ?? (CloudAgents.Contains(agent) ? DefaultStonithTimeout : null);
         // A quarter of off_within is reserved for the status call that confirms the result.
         var needed = Math.Ceiling(Math.Max(
-            ConfigurationLimits.PowerOffTimeoutDefault.TotalSeconds + (waits * 4 / 3),
+            QuerySeconds + (waits * 4 / 3),
             Math.Max(fencing?.TotalSeconds ?? 0, actionTimeout?.TotalSeconds ?? 0)));
-        if (needed <= ConfigurationLimits.PowerOffTimeoutDefault.TotalSeconds)
+        if (needed <= QuerySeconds)
         {
             report(ImportNoteSeverity.Difference,
-                "off_within keeps its default of 10s, which must cover the power-off and the status check; "
-                + "raise it if mbr fence test NODE is slow");
+                $"off_within keeps its default of {Format(ConfigurationLimits.PowerOffTimeoutDefault)}, "
+                + "which must cover the power-off and the status check; raise it if mbr fence test NODE is slow");
             return null;
         }
         if (needed > ConfigurationLimits.PowerOffTimeoutMax.TotalSeconds)
@@ -83,7 +86,7 @@ internal static partial class FenceTimeouts
                 level.Max(static device => (device.PowerOffTimeout ?? ConfigurationLimits.PowerOffTimeoutDefault).TotalSeconds)));
         if (delay <= ConfigurationLimits.FencingDelayDefault || delay.TotalSeconds <= powerOffSeconds)
             return null;
-        // The daemon rejects a delay shorter than off_within plus the partition detection time. Without a token setting, the lan profile
+        // The daemon raises a delay shorter than off_within plus the partition detection time. Without a token setting, the lan profile
         // applies.
         var token = configuration.TokenTimeoutMs ?? 1000;
         var minimumDelay = powerOffSeconds + ((token + (token * 1.2)) / 1000);

@@ -21,8 +21,8 @@ public static class ConfigurationLimits
     /// <summary>The maximum of <c>timing.token</c>, in milliseconds.</summary>
     public const int TokenTimeoutMaxMs = 60_000;
 
-    /// <summary>The default of a fence device's <c>off_within</c>.</summary>
-    public static readonly TimeSpan PowerOffTimeoutDefault = TimeSpan.FromSeconds(10);
+    /// <summary>The default of a fence device's <c>off_within</c>. It covers the timeouts of most of ClusterLabs' agents.</summary>
+    public static readonly TimeSpan PowerOffTimeoutDefault = TimeSpan.FromSeconds(40);
 
     /// <summary>The maximum of a fence device's <c>off_within</c>.</summary>
     public static readonly TimeSpan PowerOffTimeoutMax = TimeSpan.FromMinutes(10);

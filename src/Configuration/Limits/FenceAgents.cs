@@ -81,6 +81,14 @@ public static class FenceAgents
         "fence_zvmip",
     };
 
+    /// <summary>The power agents that switch one outlet of a power strip (PDU), which may feed only one of a host's supplies.</summary>
+    private static readonly HashSet<string> OutletAgents = new(StringComparer.Ordinal)
+    {
+        "fence_apc", "fence_apc_snmp", "fence_cdu", "fence_cyberpower_ssh", "fence_eaton_snmp", "fence_eaton_ssh", "fence_emerson",
+        "fence_eps", "fence_ipdu", "fence_lindypdu", "fence_netio", "fence_powerman", "fence_raritan", "fence_raritan_px3",
+        "fence_tripplite_snmp", "fence_wti",
+    };
+
     private static readonly Dictionary<string, string> UnsupportedAgents = new (string Agents, string Does)[]
     {
         ("fence_scsi fence_mpath", "it only revokes disk access, and the node keeps running"),
@@ -101,6 +109,9 @@ public static class FenceAgents
     /// <summary>Returns true if the agent is known to cut a node's power.</summary>
     /// <param name="agent">The agent's name or path.</param>
     public static bool CutsPower(string agent) => PowerAgents.Contains(Path.GetFileName(agent));
+
+    /// <summary>Returns true if the agent, given by its name or path, is known to switch an outlet of a power strip.</summary>
+    public static bool SwitchesOutlet(string agent) => OutletAgents.Contains(Path.GetFileName(agent));
 
     /// <summary>
     /// Describes why a known agent cannot cut the power or cannot confirm it. Returns null for a power fencing agent or an unknown agent.

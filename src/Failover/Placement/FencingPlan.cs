@@ -1,4 +1,5 @@
 using Membership.Links;
+using Membership.Quorum;
 
 namespace Membership.Failover;
 
@@ -10,6 +11,9 @@ public sealed record FencingPlan(IReadOnlyList<FenceTarget> Devices, TimeSpan De
 {
     /// <summary>A lock manager waits for each fencing, so the grace does not delay the turns of a pair.</summary>
     public bool IsUrgentInPair { get; init; } = ForLocks;
+
+    /// <summary>The plan that holds before <see cref="ProtocolFeatures.SafeOffWithin"/>, or null if it is this one.</summary>
+    public FencingPlan? Version7 { get; init; }
 
     /// <summary>The plan without fence devices.</summary>
     public static FencingPlan None { get; } = new([], TimeSpan.Zero, false);

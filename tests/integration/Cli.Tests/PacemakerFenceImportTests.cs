@@ -115,9 +115,9 @@ public sealed class PacemakerFenceImportTests : IDisposable
     [InlineData("pcmk_off_timeout=2min\nproperty stonith-timeout=300", "off_within: 120s }")]
     [InlineData("pcmk_status_timeout=PT1M30S", "off_within: 90s }")]
     [InlineData("\nproperty stonith-timeout=900s stonith-action=off", "off_within: 600s, after: off }")]
-    [InlineData("pcmk_delay_base=\"n1:30s;n2:0\"", "fencing: { delay: 30s }")]
+    [InlineData("pcmk_delay_base=\"n1:70s;n2:0\"", "fencing: { delay: 70s }")]
     [InlineData("delay=61 pcmk_off_timeout=60", "fencing: { delay: 80s }")]
-    [InlineData("\nproperty priority-fencing-delay=45", "fencing: { delay: 45s }")]
+    [InlineData("\nproperty priority-fencing-delay=75", "fencing: { delay: 75s }")]
     public async Task Fencing_timeouts_and_delays_are_imported(string settings, string expected)
     {
         var run = await ImportAsync(MappedPdu + settings);

@@ -1,5 +1,6 @@
 using Membership.KeeperContract;
 using Membership.Links;
+using Membership.Quorum;
 
 namespace Membership.Failover.Tests;
 
@@ -211,6 +212,34 @@ public sealed class FencingTests
 
         cluster.RunForSeconds(3);
         Assert.Equal($"{other} switches {owner} off", cluster.FenceDevices.PowerCommands[0]);
+    }
+
+    [Theory]
+    [InlineData(ProtocolVersions.V7, 12)]
+    [InlineData(ProtocolFeatures.SafeOffWithin, 42)]
+    public void Turns_of_a_pair_follow_the_active_protocol_version(uint version, double turn)
+    {
+        var cluster = new FailoverTestCluster(2, ExclusiveDb, quorateAloneCount: 2)
+        {
+            QuorumStateOverride = static state => state with { ProtocolVersion = ProtocolVersions.V7 },
+        };
+        foreach (var (node, peer) in cluster.Nodes.Zip(cluster.Nodes.AsEnumerable().Reverse()))
+            node.LoadFencingPlan(CreatePlan(peer, 40, 42) with { Version7 = CreatePlan(peer, 10, 12) });
+        cluster.FormViews([1, 2]);
+        cluster.RunForSeconds(2);
+        cluster.QuorumStateOverride = state => state with { ProtocolVersion = version };
+        cluster.FormViews([1, 2]);
+        cluster.RunForSeconds(2);
+        cluster.FenceDevices.NodesWithUnreachableDevices.Add(2);   // the owner cannot fence its peer
+
+        cluster.FormViews([1], [2]);
+        cluster.RunForSeconds(turn - 1);
+        Assert.Empty(cluster.FenceDevices.PowerCommands);
+        cluster.RunForSeconds(3);
+        Assert.Equal("2 switches 1 off", cluster.FenceDevices.PowerCommands[0]);
+
+        static FencingPlan CreatePlan(TestNode peer, double offWithin, double delay) =>
+            new([new FenceTarget(peer.Id, TimeSpan.FromSeconds(offWithin), false)], TimeSpan.FromSeconds(delay), false);
     }
 
     [Fact]

@@ -1,4 +1,5 @@
 using Membership.Configuration;
+using Membership.Settings;
 
 namespace Membership.Changes.Editing;
 
@@ -8,16 +9,39 @@ public static class FenceEdits
     /// <summary>The agent name that selects the watchdog.</summary>
     private const string Watchdog = "watchdog";
 
-    /// <summary>Adds a device as a new level, or to the node's last level. An equal device is not added again.</summary>
-    public static YamlEditor WithFenceDevice(this YamlEditor editor, string node, string agent, string[] settings, bool joinsLastLevel)
+    private const string OffWithin = "off_within";
+
+    /// <summary>Returns true if the daemon would accept the program as a fence agent, so that it may be asked for its metadata.</summary>
+    public static bool IsPowerAgent(string agent, string[] settings) =>
+        FenceAgents.CutsPower(agent) || (agent != Watchdog && settings.Contains("cuts=power"));
+
+    /// <summary>Adds a device to the level of the node's other outlets, or else as a new level. No device is added twice.</summary>
+    /// <param name="joinsLastLevel">True to add any device to the node's last level.</param>
+    /// <param name="metadata">The agent's metadata, from which <c>off_within</c> follows unless it is set. Null if unknown.</param>
+    public static YamlEditor WithFenceDevice(
+        this YamlEditor editor, string node, string agent, string[] settings, bool joinsLastLevel, FenceAgentMetadata? metadata)
     {
         var levels = ReadLevels(editor, node);
         var device = ResourceDefinition.ParseMap(agent == Watchdog ? null : "agent", agent, settings);
         if (agent == Watchdog) return editor.With(["nodes", node, Watchdog], device);
-        if (levels.Exists(level => level.Exists(each => YamlEditor.Describe(each) == YamlEditor.Describe(device)))) return editor;
-        if (!joinsLastLevel || levels.Count == 0) levels.Add([]);
-        levels[^1].Add(device);
+        if (levels.Find(each => each.Exists(IsSameDevice)) is { } present)
+        {
+            var index = present.FindIndex(IsSameDevice);
+            if (device.Find(OffWithin) is null || YamlEditor.Describe(present[index]) == YamlEditor.Describe(device)) return editor;
+            present[index] = device;
+            return WithLevels(editor, node, levels);
+        }
+
+        var added = ToDevice(device);
+        var level = joinsLastLevel ? levels.LastOrDefault()
+            : device.GetScalarText("as_fallback") == "true" ? null
+            : levels.FindLast(each => each.Exists(other => PowerOutlets.MayFeedOneSupplyEach(added, ToDevice(other))));
+        if (level is null) levels.Add(level = []);
+        AddToLevel(level, device, PowerOffTime.Estimate(added, metadata) ?? PowerOffTime.Typical);
         return WithLevels(editor, node, levels);
+
+        bool IsSameDevice(YamlSpan other) =>
+            other is MappingSpan map && YamlEditor.Describe(WithoutOffWithin(map)) == YamlEditor.Describe(WithoutOffWithin(device));
     }
 
     /// <summary>Removes the devices of one agent, or all fence devices if the agent is null.</summary>
@@ -31,6 +55,42 @@ public static class FenceEdits
     }
 
     public static YamlEditor WithoutWitness(this YamlEditor editor) => Remove(editor, ["quorum", "witness"], "the cluster has no witness");
+
+    /// <summary>The outlets of one address are switched in sequence, so the time that was right for the others grows too.</summary>
+    private static void AddToLevel(List<YamlSpan> level, MappingSpan device, PowerOffTime time)
+    {
+        var address = ToDevice(device).Address;
+        var others = level.Index().Where(each => ToDevice(each.Item).Address == address).ToList();
+        var (before, after) = (Format(time.ForOutlets(others.Count)), Format(time.ForOutlets(others.Count + 1)));
+        foreach (var (index, other) in others)
+        {
+            if (other is MappingSpan map && (map.GetScalarText(OffWithin) ?? before) == before) level[index] = WithOffWithin(map, after);
+        }
+
+        level.Add(device.Find(OffWithin) is null ? WithOffWithin(device, after) : device);
+
+        static string Format(PowerOffTime total) => $"{(long)total.RecommendedOffTimeout.TotalSeconds}s";
+    }
+
+    private static MappingSpan WithoutOffWithin(MappingSpan device) =>
+        device with { Entries = [.. device.Entries.Where(static entry => entry.Key is not ScalarSpan { Text: OffWithin })] };
+
+    private static MappingSpan WithOffWithin(MappingSpan device, string time) => device with
+    {
+        Entries = [.. WithoutOffWithin(device).Entries, new(YamlEditor.CreateScalar(OffWithin), YamlEditor.CreateScalar(time))],
+    };
+
+    /// <summary>Reads the agent and its parameters. The daemon validates them.</summary>
+    private static FenceDevice ToDevice(YamlSpan item)
+    {
+        Dictionary<string, string> values = [];
+        foreach (var entry in (item as MappingSpan)?.Entries ?? [])
+        {
+            if (entry is { Key: ScalarSpan key, Value: ScalarSpan value }) values[key.Text] = value.Text;
+        }
+
+        return new FenceDevice(values.GetValueOrDefault("agent", ""), values, null, TimeSpan.Zero, false);
+    }
 
     private static YamlEditor Remove(YamlEditor editor, string[] path, string ifMissing) =>
         editor.Find(path) is null ? throw new ChangeException(ChangeError.BadArgument, ifMissing) : editor.With(path, null);

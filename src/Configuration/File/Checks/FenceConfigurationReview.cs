@@ -12,6 +12,9 @@ public enum FenceRisk
     /// <summary>A parameter makes the agent report "off" for a running node.</summary>
     FalseOff,
 
+    /// <summary>Outlets that may feed redundant power supplies are in separate levels.</summary>
+    SeparateOutlets,
+
     /// <summary>The same device is configured for another node.</summary>
     Shared,
 
@@ -32,7 +35,7 @@ public sealed record FenceFinding(FenceRisk Risk, NodeConfiguration Node, FenceD
         new(file, Device.SourceLocation.Line, Device.SourceLocation.Column, Device.SourceLocation.Path, $"{Text}. {Remedy}");
 }
 
-/// <summary>Reviews the fence devices for <c>config check</c> and for the status. A finding never prevents a start or a reload.</summary>
+/// <summary>Reviews the fence devices for <c>config check</c> and for the status. A finding never prevents a start.</summary>
 public static class FenceConfigurationReview
 {
     /// <summary>Returns the findings for all fence devices. Has no side effects.</summary>
@@ -53,6 +56,7 @@ public static class FenceConfigurationReview
                 foreach (var finding in CheckFalseOffParameters(node, device)) yield return finding;
                 if (isFileExposed && CheckExposedSecrets(node, device) is { } secrets) yield return secrets;
             }
+            if (PowerOutlets.FindUnconfirmedFallback(node) is { } fallback) yield return fallback;
             if (CheckAfterFencingSetting(node) is { } after) yield return after;
         }
         foreach (var (node, device, others) in SharedFenceDevices.Find(configuration.Nodes))
@@ -76,8 +80,7 @@ public static class FenceConfigurationReview
     public static string FormatTimeoutRemedy(PowerOffTime time) => time.MinimumOffTimeout > ConfigurationLimits.PowerOffTimeoutMax
         ? $"Set off_within: {FormatSeconds(ConfigurationLimits.PowerOffTimeoutMax)}, the maximum, and lower power_timeout to what the "
           + $"device really needs."
-        : $"Set off_within: {FormatSeconds(new[] { time.RecommendedOffTimeout, ConfigurationLimits.PowerOffTimeoutMax }.Min())} for "
-          + $"this device.";
+        : $"Set off_within: {FormatSeconds(time.RecommendedOffTimeout)} for this device.";
 
     private static FenceFinding? CheckTimeout(
         NodeConfiguration node,
@@ -86,31 +89,16 @@ public static class FenceConfigurationReview
         FenceAgentMetadata? metadata,
         bool isTwoNodeWithoutWitness)
     {
-        var outlets = level.Count(other => GetAddress(other) == GetAddress(device));   // the keeper switches these one after the other
-        var agent = Printable.Escape(Path.GetFileName(device.Agent));
+        var outlets = level.Count(other => other.Address == device.Address);
+        if (PowerOffTime.Estimate(device, metadata)?.ForOutlets(outlets) is not { } time || device.OffWithin >= time.MinimumOffTimeout)
+            return null;
         var consequence = isTwoNodeWithoutWitness
             ? "both nodes could power each other off"
             : "successful fencing could be recorded as failed";
-        if (PowerOffTime.Estimate(device, metadata)?.ForOutlets(outlets) is { } time)
-        {
-            var text = $"may take {FormatSeconds(time.SwitchDuration)} to cut the power, according to power_timeout and power_wait of "
-                + $"{agent}. "
-                + $"Its limit of {Units.Format(device.OffWithin)} is too short for that and the status queries: {consequence}";
-            return device.OffWithin < time.MinimumOffTimeout
-                ? new FenceFinding(FenceRisk.Timeout, node, device, text, FormatTimeoutRemedy(time))
-                : null;
-        }
-
-        // Only a two-node cluster without a witness depends on this bound for safety. An explicit off_within is the operator's statement of
-        // the bound.
-        if (!isTwoNodeWithoutWitness || device.HasExplicitOffTimeout) return null;
-        return new FenceFinding(
-            FenceRisk.Timeout, node, device,
-            $"has no known power-off time, because no power_timeout of {agent} was found. "
-            + $"If it needs longer than the default limit of {Units.Format(device.OffWithin)}, {consequence}",
-            $"{FormatTimeoutRemedy(PowerOffTime.Typical.ForOutlets(outlets))} That allows "
-            + $"{FormatSeconds(PowerOffTime.Typical.SwitchDuration)} to cut the power; "
-            + "if you have measured the device, set twice its time instead.");
+        var text = $"may take {FormatSeconds(time.SwitchDuration)} to cut the power, according to power_timeout and power_wait of "
+            + $"{Printable.Escape(Path.GetFileName(device.Agent))}. "
+            + $"Its limit of {Units.Format(device.OffWithin)} is too short for that and the status queries: {consequence}";
+        return new FenceFinding(FenceRisk.Timeout, node, device, text, FormatTimeoutRemedy(time));
     }
 
     private static IEnumerable<FenceFinding> CheckFalseOffParameters(NodeConfiguration node, FenceDevice device) =>
@@ -147,8 +135,6 @@ public static class FenceConfigurationReview
         + $"so fencing one node could power off another"
         + (device.HasAmbiguousTarget ? ". The device is not used until this is corrected" : ""),
         "Check the address and the plug: each node needs its own.");
-
-    private static string GetAddress(FenceDevice device) => device.GetParameter("ip") ?? device.GetParameter("ipaddr") ?? "";
 
     private static string FormatSeconds(TimeSpan time) => $"{(long)Math.Ceiling(time.TotalSeconds)}s";
 }

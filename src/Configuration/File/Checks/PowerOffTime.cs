@@ -22,10 +22,11 @@ public readonly record struct PowerOffTime(TimeSpan SwitchDuration, TimeSpan Log
 
     /// <summary>
     /// An <c>off_within</c> that lets a single attempt succeed. The keeper queries the status, gives "off" three quarters of the remaining
-    /// time, and queries again. Rounded up to a multiple of five seconds; may exceed <see cref="ConfigurationLimits.PowerOffTimeoutMax"/>.
+    /// time, and queries again. Rounded up to a multiple of five seconds, up to <see cref="ConfigurationLimits.PowerOffTimeoutMax"/>.
     /// </summary>
-    public TimeSpan RecommendedOffTimeout =>
-        TimeSpan.FromSeconds(Math.Ceiling((LoginDuration + (MinimumOffTimeout * 4 / 3)).TotalSeconds / 5) * 5);
+    public TimeSpan RecommendedOffTimeout => TimeSpan.FromSeconds(Math.Min(
+        Math.Ceiling((LoginDuration + (MinimumOffTimeout * 4 / 3)).TotalSeconds / 5) * 5,
+        ConfigurationLimits.PowerOffTimeoutMax.TotalSeconds));
 
     /// <summary>
     /// Computes the time from the device's parameters, falling back to the agent's defaults. Returns null if neither has a

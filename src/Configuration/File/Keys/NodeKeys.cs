@@ -41,6 +41,12 @@ internal static class NodeKeys
                 + "node of a pair, wait longer.",
             Default = ConfigurationLimits.PowerOffTimeoutDefault,
         },
+        new("as_fallback", Flag)
+        {
+            Meaning = "Required for an outlet in a later level than another outlet. With it, you confirm that each of these levels cuts "
+                + "[all power supplies](../guide/fencing.md#several-devices) of the node.",
+            Default = false,
+        },
         new("after", Choice("on", "off"))
         {
             Meaning = "Whether the node is powered on again after fencing. `off` on any device applies to the node, whichever level "
@@ -134,11 +140,11 @@ internal static class NodeKeys
     [
         new("delay", Duration(Zero, ConfigurationLimits.FencingDelayMax))
         {
-            Meaning = "Prevents a fence race in a two-node cluster: one node waits this long before it fences the other. Too low: both "
-                + "nodes of a partitioned pair end up off. Too high: exclusive resources fail over late.",
-            DefaultText = "12s, or the minimum if that is higher",
-            RangeText = "up to 1h. With two nodes and fence devices, the minimum is the longer of their fencing times (`off_within`, "
-                + "summed over the levels) + `token` + `consensus` - `link_down`. Otherwise it is 0s.",
+            Meaning = "Prevents a fence race in a two-node cluster: one node waits this long before it fences the other. With fence "
+                + "devices, it is raised to the longer of the nodes' fencing times (`off_within`, summed over the levels) + `token` + "
+                + "`consensus` - `link_down`. Too high: exclusive resources fail over late.",
+            DefaultText = "12s",
+            RangeText = "up to 1h",
             Effective = static c => c.Fencing.Delay,
         },
         new("for_locks", Flag)

@@ -60,7 +60,6 @@ public sealed partial class ConfigurationReader
                 [.. levelDevices.Items.Select((item, at) => ReadFenceDevice(node, item, $"{path}[{at}]")).OfType<FenceDevice>()];
             if (level.Length > 0) levels.Add(level);
         }
-        WarnOfRedundantPowerSupplies(node, levels);
         return levels;
 
         void CheckCount(YamlNode at, string path, int count)
@@ -68,22 +67,6 @@ public sealed partial class ConfigurationReader
             if (node.Find("fence") is YamlList && count is 0 or > ConfigurationLimits.FenceDevicesMax)
                 _errors.Add(at, path, $"has {count} entries, but must have 1 to {ConfigurationLimits.FenceDevicesMax}. {FenceRemedy}");
         }
-    }
-
-    /// <summary>
-    /// Warns if redundant power supplies appear to be configured as separate levels. The node would count as fenced while it keeps running
-    /// on the other supply.
-    /// </summary>
-    private static void WarnOfRedundantPowerSupplies(YamlMapBinder node, List<IReadOnlyList<FenceDevice>> levels)
-    {
-        if (levels.SelectMany(static level => level.Select(static device => device.Agent).Distinct())
-            .GroupBy(static agent => agent)
-            .FirstOrDefault(static same => same.Count() > 1) is { } repeatedAgent)
-            node.AddWarning(
-                "fence",
-                $"uses {Printable.Escape(repeatedAgent.Key)} in {repeatedAgent.Count()} levels, and the node counts as fenced when any one "
-                + $"level succeeds. If these devices feed redundant power supplies, put them in one level: fence: [[{{ ... "
-                + $"}}, {{ ... }}]].");
     }
 
     private FenceDevice? ReadFenceDevice(YamlMapBinder node, YamlNode item, string path)
@@ -97,7 +80,8 @@ public sealed partial class ConfigurationReader
             "Put the password in its own file with mode 0600 next to the configuration file, and give that file's name here.");
         var device = new FenceDevice(agent, parameters, secret, map.ReadDuration("off_within"), map.ReadWord("after") == "off")
         {
-            HasExplicitOffTimeout = map.Find("off_within") is not null,
+            HasDefaultOffTimeout = map.Find("off_within") is null,
+            IsFallback = map.ReadFlag("as_fallback"),
             SourceLocation = (path, item.Line, item.Column),
         };
         if (map.Find(SecretFilesKey) is YamlMap files) device = device with { SecretFiles = ReadSecretFiles(map, files, device) };
@@ -187,24 +171,23 @@ public sealed partial class ConfigurationReader
     private static FencingConfiguration ReadFencingSection(YamlMapBinder file, List<NodeConfiguration> nodes, TimingConfiguration timing)
     {
         var map = file.ReadSection("fencing", "Use a value such as fencing: { delay: 15s }, or delete the line.");
-        var isTwoNodeCluster = nodes.Count == 2;
-        var maxFencingTime = isTwoNodeCluster ? nodes.Max(static node => node.MaxFencingTime) : TimeSpan.Zero;
+        var configured = map?.Find("delay") is null ? (TimeSpan?)null : map.ReadDuration("delay", TimeSpan.Zero);
+        var (delay, earlierDelay) = (GetDelay(nodes), GetDelay(nodes.ConvertAll(Version7Fencing.WithEarlierTimes)));
+        return new FencingConfiguration(delay, map?.ReadFlag("for_locks") == true)
+        {
+            Version7Delay = earlierDelay == delay ? null : earlierDelay,
+            IsDelayRefusedByVersion7 = configured < earlierDelay,
+        };
+
         // Prevents a fence race. The waiting node must be powered off before its delay ends, even if its peer detects the partition later.
         // Otherwise both nodes could end up off.
-        var detectionSkew = timing.MaxFailureDetectionTime - timing.LinkDownTimeout;
-        var minimumDelay = maxFencingTime > TimeSpan.Zero ? detectionSkew + maxFencingTime : TimeSpan.Zero;
-        var fallback = TimeSpan.FromSeconds(
-            Math.Max(FencingConfiguration.Default.Delay.TotalSeconds, Math.Ceiling(minimumDelay.TotalSeconds)));
-        if (map is null) return new FencingConfiguration(fallback, false);
-        var delay = map.ReadDuration("delay", fallback);
-        if (delay < minimumDelay)
-            map.AddError(
-                "delay",
-                $"is {Units.Format(delay)}, below the minimum of {Units.Format(minimumDelay)}, so both nodes could fence each other. "
-                + $"One node may detect a partition {Units.Format(detectionSkew)} later than the other, "
-                + $"and fencing may take {Units.Format(maxFencingTime)} (off_within). "
-                + $"Raise the value, or delete the line (default {Units.Format(fallback)}).");
-        return new FencingConfiguration(delay, map.ReadFlag("for_locks"));
+        TimeSpan GetDelay(List<NodeConfiguration> targets)
+        {
+            var wanted = configured ?? FencingConfiguration.Default.Delay;
+            var fencingTime = targets.Count == 2 ? targets.Max(static node => node.MaxFencingTime) : TimeSpan.Zero;
+            var minimum = fencingTime + timing.MaxFailureDetectionTime - timing.LinkDownTimeout;
+            return fencingTime == TimeSpan.Zero || wanted >= minimum ? wanted : TimeSpan.FromSeconds(Math.Ceiling(minimum.TotalSeconds));
+        }
     }
 
     private static void WarnOfTwoNodeFencing(YamlMapBinder file, List<NodeConfiguration> nodes, QuorumConfiguration quorum)

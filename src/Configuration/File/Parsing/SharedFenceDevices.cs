@@ -51,7 +51,7 @@ internal static class SharedFenceDevices
     /// Returns a key that is equal for two devices that switch the same outlet. For a custom agent all parameters count, because any of
     /// them may select the node.
     /// </summary>
-    private static string GetOutletKey(FenceDevice device)
+    public static string GetOutletKey(FenceDevice device)
     {
         var parameters = device.Parameters.Select(static each => (Name: GetCanonicalParameterName(each.Key), each.Value)).ToList();
         if (!FenceAgents.CutsPower(device.Agent) || !parameters.Exists(static each => each.Name == "ip"))

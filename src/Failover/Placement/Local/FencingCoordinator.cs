@@ -1,5 +1,6 @@
 using Membership.Failover.Fencing;
 using Membership.Links;
+using Membership.Quorum;
 using Membership.Replication;
 using Membership.Totem;
 
@@ -38,7 +39,12 @@ internal sealed class FencingCoordinator(LocalContext context, KeeperTracker kee
     private bool _hadKeeper;
     private ulong _lastOrderNumber;
 
-    public FencingPlan Plan { get; set; } = FencingPlan.None;
+    /// <summary>The plan of the active protocol version. The members activate a version together, so a pair agrees on its turns.</summary>
+    public FencingPlan Plan
+    {
+        get => context.ProtocolVersion >= ProtocolFeatures.SafeOffWithin ? field : field.Version7 ?? field;
+        set;
+    } = FencingPlan.None;
 
     public Instant NextDeadline { get; private set; } = Instant.Never;
 

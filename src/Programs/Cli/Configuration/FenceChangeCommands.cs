@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Membership.Changes;
 using Membership.Changes.Editing;
+using Membership.Configuration;
 
 namespace Membership.Cli.Configuration;
 
@@ -19,14 +20,21 @@ internal static class FenceChangeCommands
         };
         var sameLevel = new Option<bool>("--same-level")
         {
-            Description = "Use the device together with the node's last one, as for a second power supply. By default it is a fallback.",
+            Description = "Use the device together with the node's last one. By default only outlets share a level, and any other device "
+                + "is a fallback.",
         };
         var command =
             new Command("add", "Add a fence device or a watchdog to a node of a managed cluster.") { node, agent, settings, sameLevel };
         return WithEdit(
             command, host,
-            (editor, parse) => editor.WithFenceDevice(
-                parse.GetRequiredValue(node), parse.GetRequiredValue(agent), parse.GetValue(settings) ?? [], parse.GetValue(sameLevel)),
+            async (editor, parse) =>
+            {
+                var (program, values) = (parse.GetRequiredValue(agent), parse.GetValue(settings) ?? []);
+                var query = FenceEdits.IsPowerAgent(program, values)
+                    ? await FenceAgentMetadataQuery.QueryAsync(program, FenceAgentMetadataQuery.Timeout)
+                    : null;
+                return editor.WithFenceDevice(parse.GetRequiredValue(node), program, values, parse.GetValue(sameLevel), query?.Metadata);
+            },
             parse => [$"test the device: mbr fence test {parse.GetRequiredValue(node)}"]);
     }
 
@@ -41,23 +49,24 @@ internal static class FenceChangeCommands
         };
         var command = new Command("remove", "Remove fence devices or the watchdog from a node of a managed cluster.") { node, agent };
         return WithEdit(
-            command, host, (editor, parse) => editor.WithoutFenceDevices(parse.GetRequiredValue(node), parse.GetValue(agent)),
+            command, host,
+            (editor, parse) => Task.FromResult(editor.WithoutFenceDevices(parse.GetRequiredValue(node), parse.GetValue(agent))),
             static _ => []);
     }
 
     /// <summary>Builds <c>witness remove</c>.</summary>
     public static Command CreateRemoveWitnessCommand(CliHost host) => WithEdit(
         new Command("remove", "Remove the witness from a managed cluster."), host,
-        static (editor, _) => editor.WithoutWitness(),
+        static (editor, _) => Task.FromResult(editor.WithoutWitness()),
         static _ => ["on the witness, run: mbr cluster leave --force"]);
 
     private static Command WithEdit(
-        Command command, CliHost host, Func<YamlEditor, ParseResult, YamlEditor> edit, Func<ParseResult, string[]> listNextSteps) =>
+        Command command, CliHost host, Func<YamlEditor, ParseResult, Task<YamlEditor>> edit, Func<ParseResult, string[]> listNextSteps) =>
         ApplyOptions.AddTo(command, host, async (context, options, parse, cancellationToken) =>
         {
             await using var client = await ManagedConfigurationClient.ConnectAsync(context, cancellationToken);
             var start = await client.ReadBaseAsync(parse.Tokens.Select(static token => token.Value), cancellationToken);
-            var change = new ConfigurationChange(edit(start.Edit(), parse).Text, start);
+            var change = new ConfigurationChange((await edit(start.Edit(), parse)).Text, start);
             await new ApplyWorkflow(client, options, change) { NextSteps = listNextSteps(parse) }.RunAsync(cancellationToken);
         });
 }

@@ -1,5 +1,7 @@
 using System.Threading.Channels;
+using Membership.Configuration;
 using Membership.Daemon.Ring;
+using Membership.Daemon.Views;
 using Membership.KeeperContract;
 using Membership.Links;
 
@@ -22,9 +24,9 @@ internal sealed class FenceTaskQueue
         _queue.Writer.TryWrite(new FenceTask(order, LeasePage.MonotonicNowNs + (order.Within.Ticks * TimeSpan.NanosecondsPerTick)));
 
     /// <summary>Executes queued tasks until cancelled or until the ring thread stops.</summary>
-    public async Task RunAsync(
-        RingHost host, KeeperFencingClient fencingClient, CurrentConfiguration current, NodeId self, CancellationToken cancellationToken)
+    public async Task RunAsync(DaemonContext node, KeeperFencingClient fencingClient, CancellationToken cancellationToken)
     {
+        var (host, current, self) = (node.Host, node.CurrentConfiguration, node.LocalNodeId);
         List<Task> running = [];
         try
         {
@@ -35,7 +37,7 @@ internal sealed class FenceTaskQueue
                 await done;
                 if (running.Remove(done)) continue;
                 while (_queue.Reader.TryRead(out var fenceTask))
-                    running.Add(ExecuteAsync(fenceTask, host, fencingClient, current, cancellationToken));
+                    running.Add(ExecuteAsync(fenceTask, host, fencingClient, node.ConfigurationAtActiveVersion, cancellationToken));
                 next = WaitAsync(cancellationToken);
             }
         }
@@ -51,11 +53,11 @@ internal sealed class FenceTaskQueue
         FenceTask fenceTask,
         RingHost host,
         KeeperFencingClient fencingClient,
-        CurrentConfiguration current,
+        ClusterConfiguration configuration,
         CancellationToken cancellationToken)
     {
         var (order, deadline) = fenceTask;
-        var report = current.Value.FindNode(new NodeId(order.Node)) is { } machine
+        var report = configuration.FindNode(new NodeId(order.Node)) is { } machine
             ? await fencingClient.ExecuteAsync(
                 KeeperFencingClient.CreateCommand(machine, order.Action, deadline, order.Breaks) with { Hurries = order.IsUrgent },
                 cancellationToken)

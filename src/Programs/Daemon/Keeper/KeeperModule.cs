@@ -19,7 +19,7 @@ internal sealed class KeeperModule(
     public IEnumerable<Task> Start(CancellationToken cancellationToken) =>
     [
         activation.RunAsync(cancellationToken),
-        keeper.FenceTasks.RunAsync(node.Host, keeper.Fencing, node.CurrentConfiguration, node.LocalNodeId, cancellationToken),
+        keeper.FenceTasks.RunAsync(node, keeper.Fencing, cancellationToken),
         new ProbeScheduler(node.LocalNodeId, node.Host, resources, keeper.Probes, keeper.Status, TimeProvider.System)
             .RunAsync(cancellationToken),
     ];

@@ -10,7 +10,12 @@ internal static class FenceSetupProblems
     /// Returns the fence device configuration problems. Measured power-off times come first, so that they replace an estimate for the same
     /// node.
     /// </summary>
-    public static IEnumerable<Problem> Detect(ProblemFacts facts) => [.. DetectSlowPowerOffs(facts), .. DetectUnsafeSettings(facts)];
+    public static IEnumerable<Problem> Detect(ProblemFacts facts)
+    {
+        if (facts.Quorum is { } quorum)
+            facts = facts with { Configuration = facts.Configuration.AtProtocolVersion(quorum.ProtocolVersion) };
+        return [.. DetectSlowPowerOffs(facts), .. DetectUnsafeSettings(facts)];
+    }
 
     private static IEnumerable<Problem> DetectSlowPowerOffs(ProblemFacts facts)
     {
@@ -44,7 +49,7 @@ internal static class FenceSetupProblems
     private static ProblemKind ToProblemKind(FenceRisk risk) => risk switch
     {
         FenceRisk.Timeout => ProblemKind.FenceTimeout,
-        FenceRisk.FalseOff => ProblemKind.FenceUnsafe,
+        FenceRisk.FalseOff or FenceRisk.SeparateOutlets => ProblemKind.FenceUnsafe,
         FenceRisk.Shared => ProblemKind.FenceDeviceShared,
         FenceRisk.ExposedSecret => ProblemKind.FenceSecretExposed,
         FenceRisk.After => ProblemKind.FenceAfter,

@@ -1,6 +1,8 @@
+using Membership.Configuration;
 using Membership.Daemon.Metrics;
 using Membership.Daemon.Ring;
 using Membership.Links;
+using Membership.Quorum;
 using Microsoft.Extensions.Logging;
 
 namespace Membership.Daemon.Views;
@@ -27,4 +29,8 @@ internal sealed record DaemonContext(
 
     /// <summary>The active cluster configuration.</summary>
     public CurrentConfiguration CurrentConfiguration => Identity.Configuration;
+
+    /// <summary>The active cluster configuration, with the fencing times of the active protocol version.</summary>
+    public ClusterConfiguration ConfigurationAtActiveVersion =>
+        CurrentConfiguration.Value.AtProtocolVersion(QuorumHistory.Current?.State.ProtocolVersion ?? ProtocolVersions.Oldest);
 }

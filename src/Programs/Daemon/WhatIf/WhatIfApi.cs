@@ -182,7 +182,7 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceHistory resourceStat
             .Where(fencing => !pauses.Returning.Contains(fencing.Node))
             .Select(fencing =>
                 FencingWait.Estimate(
-                    fencing, node.CurrentConfiguration.Value, hasPower: !scenario.NodesWithoutPower.Contains(fencing.Node))).ToList();
+                    fencing, node.ConfigurationAtActiveVersion, hasPower: !scenario.NodesWithoutPower.Contains(fencing.Node))).ToList();
         response.Notes.Add(fenced.Select(static wait => wait.Note));
         response.Notes.Add(DescribeRefusedMoves(after, scenario).Select(node.QuorumFormatter.Format));
         response.Notes.Add(FailedStopRisk.Describe(known.State, after, members).Select(node.QuorumFormatter.Format));

@@ -6,6 +6,7 @@ using Membership.Daemon.Problems;
 using Membership.Daemon.Tests.Problems;
 using Membership.KeeperContract;
 using Membership.Links;
+using Membership.Quorum;
 
 namespace Membership.Daemon.Tests.Configuration;
 
@@ -25,13 +26,13 @@ public sealed partial class FenceReviewTests : IDisposable
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     [Theory]
-    [InlineData("power_timeout=20 login_timeout=5", "", "40s")]
-    [InlineData("power_timeout=20 power_wait=2", "", "45s")]
+    [InlineData("power_timeout=20 login_timeout=5", ", off_within: 10s", "40s")]
+    [InlineData("power_timeout=20 power_wait=2", ", off_within: 10s", "45s")]
     [InlineData("power_timeout=60", ", off_within: 60s", "95s")]
     [InlineData("power_timeout=150", "", "215s")]
     [InlineData("power_timeout=30 stonith_status_sleep=2", ", off_within: 40s", "95s")]
     [InlineData("power_timeout=2", ", power-timeout: 60", "95s")]
-    [InlineData("power_timeout=20", ", power_timeout: 0", "40s")]
+    [InlineData("power_timeout=20", ", power_timeout: 0, off_within: 10s", "40s")]
     [InlineData("power_timeout=500", "", "600s")]
     public async Task Slow_agent_warning_suggests_an_off_within_that_resolves_it(string defaults, string extraYaml, string expected)
     {
@@ -49,7 +50,8 @@ public sealed partial class FenceReviewTests : IDisposable
     }
 
     [Theory]
-    [InlineData("power_timeout=20", ", power_timeout: 5")]
+    [InlineData("power_timeout=20 power_wait=2", "")]
+    [InlineData("power_timeout=20", ", power_timeout: 5, off_within: 10s")]
     [InlineData("power_timeout=NaN power_wait=-1", "")]
     [InlineData("", "")]
     public Task Agent_that_is_fast_or_declares_no_timeout_causes_no_warning_with_three_nodes(string defaults, string extraYaml) =>
@@ -75,17 +77,30 @@ public sealed partial class FenceReviewTests : IDisposable
     }
 
     [Fact]
-    public async Task Two_nodes_without_a_known_power_off_time_get_a_warning_and_keep_the_default_timeouts()
+    public async Task Default_limit_is_reported_only_while_the_earlier_protocol_version_is_active()
     {
-        var (code, lines, problems) = await ReviewAsync(2, $"{{ {WriteAgent("")}, plug: @ }}", TwoNodeQuorum);
+        await AssertNoFindingsAsync(2, $"{{ {WriteAgent("power_timeout=20")}, plug: @ }}", TwoNodeQuorum);
+        var agents = await FenceAgentMetadataQuery.QueryAsync(LoadConfiguration(), FenceAgentMetadataQuery.Timeout);
 
-        Assert.Equal((0, 2), (code, lines.Length));
-        Assert.Contains("both nodes could power each other off. Set off_within: 40s ", lines[0], StringComparison.Ordinal);
-        Assert.Equal("fence-timeout:n1", Assert.Single(problems).Id);
-        Assert.Equal(
-            (TimeSpan.FromSeconds(10), TimeSpan.FromSeconds(12)),
-            (LoadConfiguration().Nodes[0].MaxFencingTime, LoadConfiguration().Fencing.Delay));
-        await AssertNoFindingsAsync(2, $"{{ {WriteAgent("")}, plug: @, off_within: 10s }}", TwoNodeQuorum);
+        var problem = Assert.Single(DetectProblems(agents, ProtocolVersions.V7));
+
+        Assert.Contains("Its limit of 10s is too short", problem.Text, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("[{ agent: fence_apc, ip: a, plug: 1 }, { agent: fence_wti, ip: b, plug: 1 }]", true)]
+    [InlineData("[{ agent: /own, cuts: power, outlet: 1 }, { agent: /own, cuts: power, outlet: 2 }]", true)]
+    [InlineData("[[{ agent: fence_apc, ip: a, plug: 1 }, { agent: fence_wti, ip: b, plug: 1 }]]", false)]
+    [InlineData("[{ agent: fence_apc, ip: a, plug: 1 }, { agent: fence_apc, ip: b, plug: 1, as_fallback: true }]", false)]
+    [InlineData("[{ agent: fence_apc, ip: a, plug: 1 }, { agent: fence_apc_snmp, ip: a, plug: 1 }]", false)]
+    [InlineData("[{ agent: fence_pve, ip: a, plug: 1 }, { agent: fence_pve, ip: b, plug: 1 }]", false)]
+    [InlineData("[{ agent: fence_ipmilan, ip: a }, { agent: fence_apc, ip: b, plug: 1 }]", false)]
+    public void Outlets_in_separate_levels_are_reported_unless_each_level_cuts_all_power(string fence, bool isReported)
+    {
+        WriteConfiguration([fence]);
+
+        string[] expected = isReported ? ["fence-unsafe:n1"] : [];
+        Assert.Equal(expected, DetectProblems(new Dictionary<string, FenceAgentQueryResult>()).Select(static problem => problem.Id));
     }
 
     [Theory]
@@ -154,7 +169,7 @@ public sealed partial class FenceReviewTests : IDisposable
     public async Task Setting_after_off_on_a_later_level_applies_to_the_whole_node()
     {
         var (code, lines, problems) = await ReviewAsync(
-            3, $"[{{ {WriteAgent("", "bmc")}, plug: @ }}, {{ {WriteAgent("")}, plug: @, after: off }}]");
+            3, $"[{{ {WriteAgent("", "bmc")}, plug: @ }}, {{ {WriteAgent("")}, plug: @, after: off, as_fallback: true }}]");
 
         Assert.Equal((0, 3), (code, lines.Length));
         Assert.Equal("fence-after:n1", Assert.Single(problems).Id);
@@ -262,9 +277,10 @@ public sealed partial class FenceReviewTests : IDisposable
         Assert.Equal(0, code);
     }
 
-    private Problem[] DetectProblems(IReadOnlyDictionary<string, FenceAgentQueryResult> agents) =>
+    private Problem[] DetectProblems(IReadOnlyDictionary<string, FenceAgentQueryResult> agents, uint version = ProtocolVersions.Newest) =>
         [.. FenceSetupProblems.Detect(new ProblemFactsBuilder(3).Facts with
         {
+            Quorum = new ProblemFactsBuilder(3).Quorum with { ProtocolVersion = version },
             Configuration = LoadConfiguration(),
             Host = HostFacts.Healthy with
             {

@@ -37,7 +37,7 @@ public sealed class FencingConfigurationTests
             [new WatchdogConfiguration("/dev/watchdog", false), new WatchdogConfiguration("/dev/watchdog1", true), null],
             nodes.Select(static node => node.Watchdog));
         var only = Assert.Single(Assert.Single(nodes[2].FencingLevels));
-        Assert.Equal((null, TimeSpan.FromSeconds(10), false), (only.SecretFile, only.OffWithin, only.StaysOff));
+        Assert.Equal((null, TimeSpan.FromSeconds(40), false), (only.SecretFile, only.OffWithin, only.StaysOff));
 
         static IEnumerable<string> Parameters(FenceDevice device) => device.Parameters.Select(static each => $"{each.Key}={each.Value}");
     }
@@ -48,7 +48,7 @@ public sealed class FencingConfigurationTests
         var plan = ReadValid(NodesWithEveryKey, "fencing: { delay: 1m, for_locks: true }\n").CreateFencingPlan(new NodeId(3));
 
         var target = Assert.Single(plan.Devices);
-        Assert.Equal((new NodeId(1), TimeSpan.FromSeconds(25), true), (target.Node, target.OffWithin, target.StaysOff));
+        Assert.Equal((new NodeId(1), TimeSpan.FromSeconds(55), true), (target.Node, target.OffWithin, target.StaysOff));
         Assert.Equal((TimeSpan.FromMinutes(1), true), (plan.Delay, plan.ForLocks));
     }
 
@@ -61,6 +61,26 @@ public sealed class FencingConfigurationTests
         var fence = $"fence: {{ agent: fence_ipmilan, ip: 10.0.9.11, off_within: {offWithin}s }}";
 
         Assert.Equal(TimeSpan.FromSeconds(delay), ReadValid([fence, fence], timing).Fencing.Delay);
+    }
+
+    [Theory]
+    [InlineData("", "", 10, 12, 40, 42, false)]
+    [InlineData("", "fencing: { delay: 15s }\n", 10, 15, 40, 42, false)]
+    [InlineData("", "fencing: { delay: 1m }\n", 10, 60, 40, 60, false)]
+    [InlineData(", off_within: 3s", "fencing: { delay: 5s }\n", 3, 5, 3, 5, false)]
+    [InlineData(", off_within: 45s", "fencing: { delay: 15s }\n", 45, 47, 45, 47, true)]
+    public void Times_of_a_pair_follow_the_protocol_version_and_a_short_delay_is_raised(
+        string device, string fencing, int earlierLimit, int earlierDelay, int limit, int delay, bool needsVersion8)
+    {
+        var fence = $"fence: {{ agent: fence_ipmilan, ip: 10.0.9.11{device} }}";
+        var configuration = ReadValid([fence, fence], fencing);
+
+        var plan = configuration.CreateFencingPlan(new NodeId(1));
+
+        var earlier = Assert.IsType<Failover.FencingPlan>(plan.Version7);
+        Assert.Equal((earlierLimit, earlierDelay), (earlier.Devices[0].OffWithin.TotalSeconds, earlier.Delay.TotalSeconds));
+        Assert.Equal((limit, delay), (plan.Devices[0].OffWithin.TotalSeconds, plan.Delay.TotalSeconds));
+        Assert.Equal(needsVersion8, configuration.Fencing.IsDelayRefusedByVersion7);
     }
 
     [Fact]
@@ -90,7 +110,7 @@ public sealed class FencingConfigurationTests
             "m.yaml", new ConfigurationResult(after, [], []), self: null, effective: true);
 
         Assert.Equal(["fencing.for_locks", "nodes.n1.fence", "nodes.n2.watchdog"], differences.Keys.Order(StringComparer.Ordinal));
-        Assert.Equal("fence_pve ip=10.0.9.1 token_secret=(hidden) secret_file /s off_within 10s after on", differences["nodes.n1.fence"]);
+        Assert.Equal("fence_pve ip=10.0.9.1 token_secret=(hidden) secret_file /s off_within 40s after on", differences["nodes.n1.fence"]);
         Assert.Contains("node 1 = n1 votes 1 links 10.0.0.1:5405 fence fence_pve ip=10.0.9.1 ", text, StringComparison.Ordinal);
         Assert.Contains("node 2 = n2 votes 1 links 10.0.0.2:5405 watchdog /dev/watchdog\n", text, StringComparison.Ordinal);
         Assert.DoesNotContain("hunter2", text + json, StringComparison.Ordinal);
@@ -137,9 +157,6 @@ public sealed class FencingConfigurationTests
     [InlineData(
         "quorum: { mode: two-node, witness: { address: \"w:5403\", algorithm: ffsplit, ca_file: a, certificate_file: b, key_file: c } }\n",
         "watchdog: { device: /dev/watchdog }", "", "")]
-    [InlineData(
-        "quorum: { mode: two-node }\n", "fence: [{ agent: fence_apc, plug: 1 }, { agent: fence_apc, plug: 2 }]", Ipmi,
-        "put them in one level")]
     public void Ineffective_fencing_in_a_two_node_cluster_causes_a_warning(string quorum, string one, string other, string expected)
     {
         var warnings = Read([one, other], quorum).Warnings

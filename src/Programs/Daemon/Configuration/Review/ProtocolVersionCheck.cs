@@ -11,7 +11,11 @@ internal sealed class ProtocolVersionCheck(params (uint Version, Func<ClusterCon
     /// <summary>The check of the settings that this release has added. Each new key that the previous release refuses gets a row.</summary>
     public static ProtocolVersionCheck OfThisRelease { get; } = new(
         (ProtocolFeatures.ProtectedServices, static file =>
-            file.Protection.InPair is [var name, ..] ? $"resources.{name} without exclusive: true" : null));
+            file.Protection.InPair is [var name, ..] ? $"resources.{name} without exclusive: true" : null),
+        (ProtocolFeatures.SafeOffWithin,
+            static file => file.Fencing.IsDelayRefusedByVersion7 ? "fencing.delay below the time that fencing may take" : null),
+        (ProtocolVersions.V8, static file => file.Nodes.SelectMany(static node => node.FencingLevels).SelectMany(static level => level)
+            .FirstOrDefault(static device => device.IsFallback) is { } marked ? $"{marked.SourceLocation.Path}.as_fallback" : null));
 
     /// <param name="loaded">The file as it was last loaded. A setting that it uses already is not refused.</param>
     public ConfigurationError? Check(
