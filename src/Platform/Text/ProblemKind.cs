@@ -5,7 +5,7 @@ namespace Membership.Text;
 /// <summary>
 /// A kind of problem, and the table of all kinds. The daemon reports them, and <c>mbr explain</c> and docs/reference/problems.md explain
 /// them. Operators, alerts and scripts depend on the names, so a name must never change or be reused.
-/// The name <c>packet-filter</c> is retired.
+/// The names <c>packet-filter</c> and <c>replication-unsafe</c> are retired.
 /// </summary>
 /// <param name="Name">The public name: one or more lower-case words joined by hyphens.</param>
 /// <param name="Levels">The possible severity levels, with the default first.</param>
@@ -183,10 +183,11 @@ public sealed record ProblemKind(string Name, IReadOnlyList<ProblemSeverity> Lev
         "A changed [parameter of PostgreSQL](../recipes/postgresql.md#change-postgresqls-settings), or an upgrade, needs a restart.",
         "Run `mbr resource restart` when a switchover suits you.");
 
-    public static readonly ProblemKind ReplicationUnsafe = Define("replication-unsafe", [Warning],
-        "a partition would split the data of {0}",
-        "The script `drbddisk` runs with `split: serve-both`, so a partition splits the data.",
-        "Replace it by [`type: drbd`](../recipes/drbd.md).");
+    public static readonly ProblemKind ResourceUnsafe = Define("resource-unsafe", [Critical],
+        "the settings of {0} can destroy its data",
+        "A resource has [settings that can destroy a file system](mounts.md#refused-settings). It keeps running, but a new "
+        + "resource with these settings is refused.",
+        "Change the setting that the message names.");
 
     public static readonly ProblemKind BalancerEmpty = Define("balancer-empty", [Critical],
         "balancer {0} has no server left",
@@ -259,15 +260,15 @@ public sealed record ProblemKind(string Name, IReadOnlyList<ProblemSeverity> Lev
 
     public static readonly ProblemKind FenceTimeout = Define("fence-timeout", [Warning],
         "a fence device of {0} may be too slow",
-        "A fence device may take longer than its `off_within`, or did so in a real attempt. Or a two-node cluster has a device "
-        + "whose power-off time is not stated. In a two-node cluster, both nodes could end up powered off.",
+        "A fence device may take longer than its `off_within`, or did so in a real attempt. In a two-node cluster, both "
+        + "nodes could end up powered off.",
         "Set [`off_within`](../guide/fencing.md#how-long-a-device-may-take) to the reported value on all nodes.");
 
     public static readonly ProblemKind FenceUnsafe = Define("fence-unsafe", [Warning],
         "a fence device of {0} is unsafe",
         "A fence device has `missing-as-off` or `network_fencing`, which makes its agent report \"off\" for a running node. The "
-        + "parameter is omitted from status queries.",
-        "Delete the parameter.");
+        + "parameter is omitted from status queries. Or a node's outlets are in separate levels, so that one of them counts as proof.",
+        "Delete the parameter. Put [the outlets](../guide/fencing.md#several-devices) in one level.");
 
     public static readonly ProblemKind FenceDeviceShared = Define("fence-shared", [Warning],
         "{0} shares a fence device with other nodes",

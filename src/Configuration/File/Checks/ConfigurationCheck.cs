@@ -20,7 +20,7 @@ public static class ConfigurationCheck
     {
         var result = await OcfConfigurationReview.ReviewAsync(await ReadWithAgentsAsync(file, content, self), file, OcfAgentName.Root);
         result = await ReplicationReview.ReviewAsync(VirtualRouterReview.Review(result, file), file);
-        result = AlertProgramReview.Review(result, file);
+        result = await HazardReview.ReviewAsync(AlertProgramReview.Review(result, file), file, OcfAgentName.Root);
         return CheckLinkNetworks(CheckCertificates(CheckSecretFiles(CheckKeyFile(SecretReferenceReview.Review(result, file)))));
     }
 

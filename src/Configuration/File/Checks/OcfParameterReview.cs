@@ -26,12 +26,6 @@ internal sealed class OcfParameterReview(ConfigurationErrorList errors, OcfResou
                 entry.LocationOf("parameters"), $"{entry.Path}.parameters.{Printable.Escape(parameter.Name)}",
                 $"is missing. {entry.Agent} requires this parameter. {ListingAdvice}");
         }
-
-        if (metadata.HasAction("promote") && entry.Has("copies") && !entry.HasRoles)
-            errors.AddWarning(
-                entry.LocationOf("copies"), $"{entry.Path}.copies",
-                $"runs copies of {entry.Agent}, which has roles. No copy is promoted, so each runs as if it were the only one. "
-                + "Add roles: true.");
     }
 
     private AgentParameter? CheckName(YamlScalar name, string path)

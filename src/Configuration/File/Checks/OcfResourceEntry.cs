@@ -24,8 +24,6 @@ internal sealed record OcfResourceEntry(YamlMap Map, string Path, string Name, O
     /// <summary>False if the operator has declared that the agent's own checks are wrong.</summary>
     public bool IsValidated => Find(Map, "validate") is not YamlScalar { Text: "false" };
 
-    public bool HasRoles => Find(Map, "roles") is YamlScalar { Text: "true" };
-
     public bool Has(string key) => Find(Map, key) is not null;
 
     public YamlNode LocationOf(string key) => Find(Map, key) ?? Map;

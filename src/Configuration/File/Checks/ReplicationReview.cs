@@ -1,4 +1,3 @@
-using System.Net;
 using Membership.Linux;
 using Membership.ResourceTypes;
 using Membership.Settings.Drbd;
@@ -49,15 +48,10 @@ internal static class ReplicationReview
             errors.Add(
                 at, path,
                 $"is {name}, which could lose acknowledged writes with its DRBD settings. Change them on both nodes: {string.Join(" ", changes)}");
-        else if (resource.ListSkippedFlushes(Dns.GetHostName()) is { Count: > 0 } flushes)
-            errors.AddWarning(
-                at, path,
-                $"is {name}, whose disk has a volatile write cache that DRBD does not flush, so a power cut can lose acknowledged writes. "
-                + $"Change its DRBD settings: {string.Join(" ", flushes.Select(static option => option.Line))}");
     }
 
     /// <summary>Returns the output of <c>drbdadm dump-xml</c>, and the reason to report if it is not usable.</summary>
-    private static async Task<(string Output, string Problem)> DumpAsync()
+    public static async Task<(string Output, string Problem)> DumpAsync()
     {
         var program = $"{Environment.GetEnvironmentVariable("PATH")}:/usr/sbin:/sbin".Split(':').Where(Path.IsPathRooted)
             .Select(static directory => Path.Join(directory, "drbdadm"))

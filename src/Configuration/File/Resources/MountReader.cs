@@ -67,7 +67,7 @@ internal sealed class MountReader() : ResourceReader(Table)
             map.AddError("device", $"is {Printable.Quote(device)}, which the mount at {Printable.Quote(at)} would hide. Choose another.");
         if (fsck == "always" && device is not null && !isDisk)
             map.AddError("fsck", "is always, but only the file system of a block device can be checked. Delete the line.");
-        if (isDisk) CheckSharedUse(map, options, fstype, fsck);
+        if (isDisk && map.Find("copies") is not null) CheckCopies(map, options, fstype, fsck);
         if (map.Find("copies") is not null && ClusterMountOptions.GetLockingOption(fstype) is { } locking && !options.Contains(locking))
             options.Add(locking);
 
@@ -188,19 +188,11 @@ internal sealed class MountReader() : ResourceReader(Table)
         _ => null,
     };
 
-    /// <summary>Checks the settings with which several nodes could have a block device mounted at once.</summary>
-    private static void CheckSharedUse(YamlMapBinder map, List<string> options, string? fstype, string fsck)
+    /// <summary>Checks a block device that several nodes have mounted at once.</summary>
+    private static void CheckCopies(YamlMapBinder map, List<string> options, string? fstype, string fsck)
     {
         var isReadOnly = options.FindLast(static option => option is "ro" or "rw") == "ro";
-        if (map.Find("copies") is null)
-        {
-            if (!isReadOnly && map.Find("exclusive") is YamlScalar { Text: "false" })
-                map.AddWarning(
-                    "exclusive",
-                    "is false, so another node mounts the device without waiting for fencing. On a shared disk, that can destroy the "
-                    + "file system. Delete the line, unless each node has a disk of its own.");
-        }
-        else if (!isReadOnly && fstype is not ("gfs2" or "ocfs2"))
+        if (!isReadOnly && fstype is not ("gfs2" or "ocfs2"))
             map.AddError(
                 "copies",
                 "would mount a block device writable on several nodes, which destroys its file system. For a cluster file system, "
@@ -208,11 +200,6 @@ internal sealed class MountReader() : ResourceReader(Table)
         else if (fsck == "always")
             map.AddError("fsck", "is always, but fsck would write to the device while other nodes have it mounted. Delete the line.");
         else if (fstype is "gfs2" or "ocfs2") CheckClusterFileSystem(map, options, fstype);
-        else if (fstype is null or "ext3" or "ext4" or "xfs" && !options.Any(static option => option is "norecovery" or "noload"))
-            map.AddWarning(
-                "options",
-                "lacks norecovery. Without it, ext3, ext4 and XFS replay their journal even when read-only, and so write to the device. "
-                + "Add norecovery, or set fstype to a type without a journal.");
     }
 
     private static void CheckClusterFileSystem(YamlMapBinder map, List<string> options, string fstype)

@@ -1,26 +1,17 @@
 using Membership.Failover;
-using Membership.ResourceTypes;
 
 namespace Membership.Configuration;
 
 /// <summary>Checks the resources with roles, before they are expanded into their copies.</summary>
-public static class ReplicationValidator
+internal static class ReplicationValidator
 {
     private const int CopiesMax = Settings.ConfigurationLimits.RoleCopiesMax;
-
-    /// <summary>Returns true for heartbeat's DRBD script in a resource that both partitions of a pair may run.</summary>
-    public static bool PromotesDrbdInBothPartitions(ResourceSpec spec) =>
-        spec.ServesBothPartitions && Path.GetFileName(spec.FindSettings<ScriptSettings>()?.Script) == "drbddisk";
 
     public static void Check(
         IReadOnlyList<(ResourceSpec Spec, YamlMapBinder Map)> resources, IReadOnlyList<NodeConfiguration> nodes, bool isPair)
     {
         foreach (var (spec, map) in resources)
         {
-            if (PromotesDrbdInBothPartitions(spec))
-                map.AddWarning(
-                    "split",
-                    "is serve-both, so a network partition promotes DRBD on both nodes and splits the data. Replace the script by type: drbd.");
             if (spec.WithSecondary is { } followed) CheckWithSecondary(resources.First(other => other.Spec.Name == followed).Spec, map);
             if (spec.Replication is not { } replication) continue;
             CheckCopies(spec, replication, map);

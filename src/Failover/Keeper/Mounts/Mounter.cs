@@ -46,7 +46,7 @@ internal sealed class Mounter(
 
         await calls.RunAsync($"the mount point {settings.At}", CreateMountPoint, Remaining, cancellationToken);
         if (source.Disk is { } disk) await MountDiskAsync(source, disk, cancellationToken);
-        else await RunMountAsync(source, settings.Device, cancellationToken);
+        else await RunMountAsync(source, settings.Device, settings.Options ?? [], cancellationToken);
     }
 
     private DirectoryInfo CreateMountPoint() => MountPoint.FindError(settings.At, keeperDirectory) is { } error
@@ -61,20 +61,26 @@ internal sealed class Mounter(
         // A scan opens the device exclusively for a moment, which would make fsck or mount fail.
         using var turn = await calls.WaitForTurnAsync(disk.Path, Remaining, cancellationToken);
         if (await NeedsCheckAsync(disk, cancellationToken)) await CheckFileSystemAsync(disk, cancellationToken);
-        await RunMountAsync(source, disk.Path, cancellationToken);
+        var options = settings.Options ?? [];
+        // The option is not part of the settings, because the type may be unknown until now, and a change of them restarts the mount.
+        if (settings.IsReadOnly && !run.IsExclusive())
+            options = JournalReplay.Prevent(await FindTypeAsync(disk, cancellationToken), options);
+        await RunMountAsync(source, disk.Path, options, cancellationToken);
     }
 
     /// <summary>By default only ext2, ext3 and ext4 are checked. Other file systems, such as XFS, recover when they are mounted.</summary>
     private async Task<bool> NeedsCheckAsync(BlockDevice disk, CancellationToken cancellationToken)
     {
         if (settings.Fsck != "auto") return settings.Fsck == "always";
-        if (settings.IsReadOnly) return false;
-        if (settings.Fstype is { } configured) return configured is "ext2" or "ext3" or "ext4";
+        return !settings.IsReadOnly && await FindTypeAsync(disk, cancellationToken) is "ext2" or "ext3" or "ext4";
+    }
+
+    private async Task<string> FindTypeAsync(BlockDevice disk, CancellationToken cancellationToken)
+    {
+        if (settings.Fstype is { } configured) return configured;
         var probe = await commands.RunAsync(
             ["blkid", "--probe", "--output", "value", "--match-tag", "TYPE", disk.Path], Remaining, cancellationToken);
-        return probe.IsSuccess
-            ? probe.Output.Trim() is "ext2" or "ext3" or "ext4"
-            : throw new ResourceException($"found no file system on {settings.Device}: {probe}");
+        return probe.IsSuccess ? probe.Output.Trim() : throw new ResourceException($"found no file system on {settings.Device}: {probe}");
     }
 
     private async Task CheckFileSystemAsync(BlockDevice disk, CancellationToken cancellationToken)
@@ -96,10 +102,10 @@ internal sealed class Mounter(
         if (pipe >= 0) _ = Libc.Close(pipe);
     }
 
-    private async Task RunMountAsync(MountSource source, string device, CancellationToken cancellationToken)
+    private async Task RunMountAsync(MountSource source, string device, IReadOnlyList<string> all, CancellationToken cancellationToken)
     {
         claims.Save(new MountClaim(source));
-        string[] options = settings.Options is { Count: > 0 } all ? ["-o", string.Join(',', all)] : [];
+        string[] options = all.Count > 0 ? ["-o", string.Join(',', all)] : [];
         var result = await commands.RunAsync(["mount", .. TypeArguments, .. options, device, settings.At], Remaining, cancellationToken);
         var advice = result.Exit is null ? "; raise start_timeout if it needs longer" : "";
         if (!result.IsSuccess) throw new ResourceException($"cannot mount {settings.Device} at {settings.At}: {result}{advice}");

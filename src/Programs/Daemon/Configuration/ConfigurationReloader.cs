@@ -185,6 +185,16 @@ internal sealed class ConfigurationReloader(
             && (CheckNodeIdsUnchanged(read, members) ?? CheckWitnessChange(read, members) ?? CheckResources(read, resources)
                 ?? ProtocolVersionCheck.OfThisRelease.Check(read, Offered, quorum, Current.GetDisplayName)) is { } error)
             file = new ConfigurationResult(null, [error], file.Warnings);
+        // The members have accepted a committed version, and a node that refused it now could not follow them.
+        if (file is { Configuration: { } proposed, Origin: null or { BundleDigest.Length: 0 } })
+        {
+            var review = NewHazards.FindAsync(proposed, Offered, resources);
+            var (waits, hazard) = (!review.IsCompleted, await review.WaitAsync(cancellationToken));
+            if (waits && readFile().Configuration?.FileContent.SequenceEqual(proposed.FileContent) != true)
+                return await CompareAsync(readFile, cancellationToken);
+            if (hazard is not null) file = new ConfigurationResult(null, [hazard], file.Warnings);
+        }
+
         var response = new Proto.ReloadResponse();
         response.Mistakes.Add(file.Errors.Select(ToProtoError));
         if (file.Configuration is { } configuration)

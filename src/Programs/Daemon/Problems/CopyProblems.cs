@@ -1,4 +1,3 @@
-using Membership.Configuration;
 using Membership.Failover;
 using Membership.KeeperContract;
 using Membership.ResourceTypes;
@@ -18,12 +17,6 @@ internal static class CopyProblems
     {
         foreach (var resource in facts.Resources?.State is { IsPrimary: true } state ? state.Resources : [])
         {
-            var name = resource.Spec.Name;
-            if (ReplicationValidator.PromotesDrbdInBothPartitions(resource.Spec))
-                yield return new Problem(
-                    ProblemKind.ReplicationUnsafe, name,
-                    $"{name} has split: serve-both, so a network partition promotes DRBD on both nodes and splits the data.",
-                    "Replace the script drbddisk by a resource of type drbd.");
             if (resource is not { Spec: { IsPrimaryRole: true, Capabilities.KeepsInSyncSet: true }, IsRemoved: false, CopySet: { } set })
                 continue;
             foreach (var problem in set.Copies.Select(copy => DetectForCopy(facts, set, copy)).OfType<Problem>()) yield return problem;

@@ -1,6 +1,7 @@
 using Membership.Configuration;
 using Membership.Daemon.State;
 using Membership.Grpc.Tls;
+using Membership.Settings.Agents;
 
 namespace Membership.Daemon.Problems;
 
@@ -16,6 +17,7 @@ internal sealed class HostInspector(string file, string stateDirectory, TimeProv
     private readonly Lock _gate = new();
     private readonly FenceAgentMetadataCache _agents =
         new(static agent => FenceAgentMetadataQuery.QueryAsync(agent, FenceAgentMetadataQuery.Timeout), time);
+    private readonly HostHazardCache _hazards = new(static candidates => HostHazards.FindAsync(candidates, OcfAgentName.Root), time);
     private (TlsFiles Files, TlsCredentials Read)? _witnessCredentials;
 
     /// <summary>The free space in the state directory as a level: 0 is unknown, 1 is full, 2 is low and 3 is sufficient.</summary>
@@ -33,8 +35,8 @@ internal sealed class HostInspector(string file, string stateDirectory, TimeProv
     /// <summary>The time at which a file beside it, such as a secret, was last created or deleted.</summary>
     public DateTime DirectoryWriteTime => Directory.GetLastWriteTimeUtc(Path.GetDirectoryName(Path.GetFullPath(file)) ?? "/");
 
-    /// <summary>A count that changes when a fence agent's metadata query completes.</summary>
-    public int CompletedAgentQueries => _agents.CompletedQueryCount;
+    /// <summary>A value that changes when a query of an agent or of DRBD completes.</summary>
+    public (int FenceAgents, bool AwaitsHazards) QueryProgress => (_agents.CompletedQueryCount, _hazards.IsSearching);
 
     /// <summary>Collects the current facts about this host. Unchanged files are not read again.</summary>
     public HostFacts CollectFacts(ClusterConfiguration activeConfiguration)
@@ -45,6 +47,7 @@ internal sealed class HostInspector(string file, string stateDirectory, TimeProv
             {
                 IsConfigReadableByOthers = FenceConfigurationReview.IsReadableByOthers(file),
                 FenceAgentMetadata = _agents.GetResults(activeConfiguration),
+                Hazards = _hazards.GetResults(activeConfiguration),
             };
         }
     }

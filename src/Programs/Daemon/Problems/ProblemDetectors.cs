@@ -17,6 +17,7 @@ internal static class ProblemDetectors
         CheckTrialProblems.Detect,
         WeightedProbeProblems.Detect,
         CopyProblems.Detect,
+        HazardProblems.Detect,
         BalancerProblems.Detect,
         LockProblems.Detect,
         CheckpointProblems.Detect,

@@ -129,6 +129,9 @@ internal sealed record HostFacts(string StateDirectory, TimeSpan? WitnessCertifi
     public IReadOnlyDictionary<string, FenceAgentQueryResult> FenceAgentMetadata { get; init; } =
         new Dictionary<string, FenceAgentQueryResult>();
 
+    /// <summary>The resources that this host's agents or DRBD files show to be unsafe.</summary>
+    public IReadOnlyList<DataHazard> Hazards { get; init; } = [];
+
     /// <summary>The facts of a host that has no problems.</summary>
     public static HostFacts Healthy { get; } = new("", null);
 }

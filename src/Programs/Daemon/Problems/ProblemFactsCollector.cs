@@ -62,7 +62,7 @@ internal sealed class ProblemFactsCollector(
             (hostInspector.FreeSpaceLevel, Disk?.IsHung), keeper.IsResponding,
             (keeper.IsFrozen, GetUnappliedChanges(), CheckTrials?.Failures.Count),
             (hostInspector.ConfigurationWriteTime, hostInspector.DirectoryWriteTime, NextStart?.GetKeyFileStamp()),
-            hostInspector.CompletedAgentQueries, reload.ReloadCount, driver.Current.ResolvedNames,
+            hostInspector.QueryProgress, reload.ReloadCount, driver.Current.ResolvedNames,
             keeper.ScanWarnings.Aggregate(0, static (hash, remark) => HashCode.Combine(hash, remark.Name, remark.Kind)));
 
     /// <summary>Collects the current facts. Waits at most <see cref="RingSnapshotSource{T}.QueryTimeout"/> for the ring thread.</summary>

@@ -74,20 +74,17 @@ public sealed class MountConfigurationTests
     }
 
     [Theory]
-    [InlineData("device: 'a:/b', at: /srv, copies: all", null)]
-    [InlineData("device: /data, at: /srv, options: [bind], copies: all", null)]
-    [InlineData("device: /dev/sdb, at: /srv, options: [ro, norecovery], copies: all", null)]
-    [InlineData("device: /dev/sdb, at: /srv, options: [ro], copies: all", "lacks norecovery")]
-    [InlineData("device: /dev/sdb, at: /srv, exclusive: false", "without waiting for fencing")]
-    public void Mount_may_be_shared_with_a_warning_if_that_can_write_to_a_disk(string keys, string? warning)
+    [InlineData("device: 'a:/b', at: /srv, copies: all")]
+    [InlineData("device: /data, at: /srv, options: [bind], copies: all")]
+    [InlineData("device: /dev/sdb, at: /srv, options: [ro], copies: all")]
+    public void Mount_that_writes_to_no_disk_may_have_copies(string keys)
     {
         var result = Read(keys);
 
         Assert.Empty(result.Errors.Select(error => error.ToString()));
-        var warnings = result.Warnings.Select(each => each.ToString())
-            .Where(text => text.Contains("resources[0]", StringComparison.Ordinal));
-        if (warning is null) Assert.Empty(warnings);
-        else Assert.Contains(warning, Assert.Single(warnings), StringComparison.Ordinal);
+        Assert.DoesNotContain(result.Warnings, each => each.Path.StartsWith("resources[0]", StringComparison.Ordinal));
+        // The keeper adds the option, because other settings would restart the mount and differ from those of an older node.
+        Assert.DoesNotContain("norecovery", result.Configuration?.Resources[0].Settings, StringComparison.Ordinal);
     }
 
     [Theory]

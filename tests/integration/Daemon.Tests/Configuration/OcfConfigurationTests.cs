@@ -133,6 +133,7 @@ public sealed class OcfConfigurationTests : IDisposable
         }
 
         var result = await OcfConfigurationReview.ReviewAsync(Read($"agent: \"test:web\", {keys}"), Path.Combine(_root, "m.yaml"), _root);
+        result = await HazardReview.ReviewAsync(result, "m.yaml", _root);
         return (result, [.. result.Errors.Concat(result.Warnings).Select(static finding => finding.ToString())]);
     }
 }

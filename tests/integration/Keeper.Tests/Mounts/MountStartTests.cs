@@ -27,6 +27,24 @@ public class MountStartTests
     }
 
     [MountFact]
+    public async Task Read_only_mount_that_is_not_exclusive_does_not_replay_its_journal()
+    {
+        await using var bed = await MountTestBed.StartAsync();
+        bed.Run("debugfs -w -R 'feature needs_recovery' $DEV");
+        var before = bed.Run("cksum <$DEV");
+
+        await bed.MountAsync(bed.Settings(""","options":["ro","commit=30"]"""));
+        await bed.UnmountAsync();
+
+        Assert.Equal(before, bed.Run("cksum <$DEV"));
+        var start = new KeeperCommand.Start("data2", 2, "mount", bed.Settings(""","options":["ro"]"""), 10_000, Exclusive: true);
+        Assert.True(await bed.Daemon.Connection.SendAsync(start, CancellationToken.None));
+        await bed.Daemon.WaitForRunningAsync(2);
+        await bed.UnmountAsync(2);
+        Assert.NotEqual(before, bed.Run("cksum <$DEV"));
+    }
+
+    [MountFact]
     public async Task Start_that_cannot_work_fails_with_the_reason_and_touches_nothing()
     {
         await using var bed = await MountTestBed.StartAsync();

@@ -153,12 +153,16 @@ public sealed class RepairTests : IAsyncLifetime, IAsyncDisposable
         var agent = _cluster.GetPath(1, "agent");
         await File.WriteAllTextAsync(agent, "#!/bin/sh\n[ \"$2\" = metadata ] && exit 1\ncat >/dev/null; echo 'Status: ON'\n");
         File.SetUnixFileMode(agent, UnixFileMode.UserRead | UnixFileMode.UserExecute);
-        string Device(int plug) => $"{{ agent: {agent}, cuts: power, plug: {plug} }}";
+        string Device(string strip, string more = "") => $"{{ agent: {agent}, cuts: power, ip: {strip}, plug: 1, {more}off_within: 40s }}";
+        var add = $"fence add n2 {agent} cuts=power";
 
-        await _cluster.RunAsync(1, $"fence add n2 {agent} cuts=power plug=1 --yes", 0, $"fence: {Device(1)}");
-        await _cluster.RunAsync(1, $"fence add n2 {agent} cuts=power plug=1 --yes", 0, "nothing to apply");
-        await _cluster.RunAsync(1, $"fence add n2 {agent} cuts=power plug=2 --same-level --yes", 0, $"[[{Device(1)}, {Device(2)}]]");
-        await _cluster.RunAsync(1, $"fence add n2 {agent} cuts=power plug=3 --yes", 0, $"{Device(2)}], {Device(3)}]");
+        await _cluster.RunAsync(1, $"{add} ip=a plug=1 --yes", 0, $"fence: {Device("a")}");
+        await _cluster.RunAsync(1, $"{add} ip=a plug=1 --yes", 0, "nothing to apply");
+        await _cluster.RunAsync(1, $"{add} ip=b plug=1 --yes", 0, $"[[{Device("a")}, {Device("b")}]]");
+        var separated = _cluster.Read(1).Replace("[[", "[", StringComparison.Ordinal).Replace("]]", "]", StringComparison.Ordinal);
+        await _cluster.RunAsync(1, _cluster.PrepareFile(separated), 65, "its other power supply");
+        await _cluster.RunAsync(1, $"{add} ip=c plug=1 as_fallback=true --yes", 0,
+            $"{Device("b")}], {Device("c", "as_fallback: true, ")}]");
         await _cluster.RunAsync(3, "fence remove n2 fence_ipmilan --yes", 64, "n2 has no fence_ipmilan device");
         await _cluster.RunAsync(3, "fence remove n2 --yes");
 
