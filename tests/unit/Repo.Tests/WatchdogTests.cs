@@ -28,12 +28,15 @@ public class WatchdogTests
     }
 
     [Fact]
-    public void Only_the_keeper_program_creates_real_watchdogs_and_only_one_file_calls_ioctl()
+    public void Only_the_keeper_program_creates_real_watchdogs_and_only_one_file_calls_ioctl_on_a_device()
     {
         static IEnumerable<string> FindFilesContaining(string text) =>
             Repository.Files("src", ".cs").Where(path => Repository.Read(path).Contains(text, StringComparison.Ordinal));
 
         Assert.Equal(["src/Failover/Keeper/Program.cs"], FindFilesContaining("new KernelWatchdogProvider("));
-        Assert.Equal(["src/Failover/Keeper/Watchdog/KernelWatchdog.cs"], FindFilesContaining("\"ioctl\""));
+        Assert.Equal(["src/Platform/Linux/FileCalls.cs"], FindFilesContaining("\"ioctl\""));
+        Assert.Equal(
+            ["src/Failover/Keeper/Mounts/FileSystemShutdown.cs", "src/Failover/Keeper/Watchdog/KernelWatchdog.cs"],
+            FindFilesContaining("FileCalls.Ioctl(").Order(StringComparer.Ordinal));   // the first opens only directories
     }
 }

@@ -39,7 +39,7 @@ internal sealed unsafe class KernelWatchdog : IWatchdog
         get
         {
             int seconds;
-            return FileCalls.Ioctl(Descriptor, GetPretimeoutIoctl, &seconds) == 0 ? TimeSpan.FromSeconds(Math.Max(seconds, 0)) : TimeSpan.Zero;
+            return TimeSpan.FromSeconds(FileCalls.Ioctl(Descriptor, GetPretimeoutIoctl, &seconds) == 0 ? Math.Max(seconds, 0) : 0);
         }
     }
 
