@@ -176,8 +176,10 @@ public sealed record ClusterConfiguration
     public bool NeedsKeeper => Resources.Count > 0 || Nodes.Any(static node => node.FencingLevels.Count > 0);
 
     /// <summary>Creates the plan for fencing the other nodes from the fence devices in this file.</summary>
-    public FencingPlan CreateFencingPlan(NodeId self) =>
-        CreatePlanWithOwnTimes(self) with { Version7 = this.AtProtocolVersion(ProtocolVersions.V7).CreatePlanWithOwnTimes(self) };
+    public FencingPlan CreateFencingPlan(NodeId self) => CreatePlanWithOwnTimes(self) with
+    {
+        Version7 = Version7Fencing.AtProtocolVersion(this, ProtocolVersions.V7).CreatePlanWithOwnTimes(self),
+    };
 
     private FencingPlan CreatePlanWithOwnTimes(NodeId self) => new(
         [

@@ -94,7 +94,7 @@ internal sealed class DaemonModules
             Keeper,
             new ResourceModule(
                 node, records.Resources, operations, () => keeper.Link.Consumers, () => Driver.Offered, CreateOutputSource(),
-                CreateLostDaemonSearch()),
+                CreateLostDaemonSearch().FindObserverAsync),
             parts.Messages.CreateModule(RingHost),
             new FencingModule(node, records.Resources, keeper.Fencing, operations),
             checkTrials,

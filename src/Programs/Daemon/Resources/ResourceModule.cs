@@ -1,10 +1,10 @@
 using Grpc.Core;
 using Membership.Configuration;
-using Membership.Daemon.Fencing;
 using Membership.Daemon.Resources.Consumers;
 using Membership.Daemon.Views;
 using Membership.Failover;
 using Membership.Grpc.Server;
+using Membership.Links;
 using Microsoft.AspNetCore.Routing;
 
 namespace Membership.Daemon.Resources;
@@ -19,7 +19,8 @@ internal delegate Task<V1.RecentOutput?> RecentOutputSource(
 /// <param name="getFile">Returns the latest valid configuration file.</param>
 internal sealed class ResourceModule(
     DaemonContext node, ResourceHistory resources, ResourceOperationSubmitter operations, Func<ConsumerResourceRunner?> getConsumers,
-    Func<ClusterConfiguration> getFile, RecentOutputSource readOutput, LostDaemonSearch lostDaemons) : IDaemonModule
+    Func<ClusterConfiguration> getFile, RecentOutputSource readOutput,
+    Func<NodeId, CancellationToken, Task<NodeId?>> findObserverOfDaemon) : IDaemonModule
 {
     public void MapServices(IEndpointRouteBuilder services) =>
         services.MapGrpcService(new ResourceApi(
@@ -30,6 +31,6 @@ internal sealed class ResourceModule(
             ReadFile = () => getFile().FileContent,
             GetConsumers = getConsumers,
             ReadOutput = readOutput,
-            FindObserverOfDaemon = lostDaemons.FindObserverAsync,
+            FindObserverOfDaemon = findObserverOfDaemon,
         });
 }

@@ -33,15 +33,18 @@ public class MountStartTests
         bed.Run("debugfs -w -R 'feature needs_recovery' $DEV");
         var before = bed.Run("cksum <$DEV");
 
-        await bed.MountAsync(bed.Settings(""","options":["ro","commit=30"]"""));
-        await bed.UnmountAsync();
+        Assert.Equal(before, await MountAndSumAsync(1, isExclusive: false));
+        Assert.NotEqual(before, await MountAndSumAsync(2, isExclusive: true));
 
-        Assert.Equal(before, bed.Run("cksum <$DEV"));
-        var start = new KeeperCommand.Start("data2", 2, "mount", bed.Settings(""","options":["ro"]"""), 10_000, Exclusive: true);
-        Assert.True(await bed.Daemon.Connection.SendAsync(start, CancellationToken.None));
-        await bed.Daemon.WaitForRunningAsync(2);
-        await bed.UnmountAsync(2);
-        Assert.NotEqual(before, bed.Run("cksum <$DEV"));
+        async Task<string> MountAndSumAsync(ulong hold, bool isExclusive)
+        {
+            var settings = bed.Settings(""","options":["ro","commit=30"]""");
+            var start = new KeeperCommand.Start($"data{hold}", hold, "mount", settings, 10_000, Exclusive: isExclusive);
+            Assert.True(await bed.Daemon.Connection.SendAsync(start, CancellationToken.None));
+            await bed.Daemon.WaitForRunningAsync(hold);
+            await bed.UnmountAsync(hold);
+            return bed.Run("cksum <$DEV");
+        }
     }
 
     [MountFact]
