@@ -95,9 +95,9 @@ public sealed record ClusterConfiguration
 
     /// <summary>
     /// The digest of <see cref="Resources"/>. It is separate because resources may change at run time, and a mismatch does not disconnect
-    /// nodes.
+    /// nodes. It omits the protection that follows from the fence devices, so that it is the same in every release.
     /// </summary>
-    public ulong ResourcesDigest => ResourceSpecCodec.Digest(Resources);
+    public ulong ResourcesDigest => ResourceSpecCodec.Digest([.. Resources.Select(static spec => spec.WithoutDefaultProtection())]);
 
     /// <summary>What the fence devices and watchdogs of this file mean for its services.</summary>
     public ServiceProtection Protection { get; init; } = ServiceProtection.None;

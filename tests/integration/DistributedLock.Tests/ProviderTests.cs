@@ -109,7 +109,7 @@ public sealed class ProviderTests : IAsyncLifetime
         var failure = Assert.Throws<MembershipException>(blocking.Dispose);
         Assert.Equal("LOCKS_LOST", failure.ErrorCode);
         Assert.StartsWith("Lock orders was lost", failure.Message, StringComparison.Ordinal);
-        await Assert.ThrowsAsync<MembershipException>(asynchronous.DisposeAsync().AsTask);
+        await Assert.ThrowsAsync<MembershipException>(async () => await asynchronous.DisposeAsync());
         Assert.Null(Record.Exception(blocking.Dispose));
     }
 

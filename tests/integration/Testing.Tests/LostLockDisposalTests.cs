@@ -104,14 +104,14 @@ public sealed class LostLockDisposalTests : IAsyncLifetime
 
     private static async Task<MembershipException> AssertDisposalThrowsAsync(IAsyncDisposable handle)
     {
-        var failure = await Assert.ThrowsAsync<MembershipException>(handle.DisposeAsync().AsTask);
+        var failure = await Assert.ThrowsAsync<MembershipException>(async () => await handle.DisposeAsync());
         Assert.Equal("LOCKS_LOST", failure.ErrorCode);
         return failure;
     }
 
     private static async Task AssertDisposalSucceedsAsync(params IAsyncDisposable[] handles)
     {
-        foreach (var handle in handles) Assert.Null(await Record.ExceptionAsync(handle.DisposeAsync().AsTask));
+        foreach (var handle in handles) Assert.Null(await Record.ExceptionAsync(async () => await handle.DisposeAsync()));
     }
 
     private Task LoseLocksAsync()

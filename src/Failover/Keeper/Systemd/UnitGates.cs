@@ -114,7 +114,7 @@ internal sealed class UnitGates(string directory, UnitPermits permits, ChildProc
         return true;
     }
 
-    private void Write(UnitGateFiles files, List<GroupMember> members)
+    private void Write(UnitGateFiles files, List<UnitGroupMember> members)
     {
         foreach (var unit in files.ListUnits().Except(members.Select(static member => member.Unit)))
         {

@@ -6,7 +6,7 @@ namespace Membership.Keeper.Systemd;
 
 /// <summary>A unit that belongs to the unit of a resource: that unit under its real name, or one of its parts.</summary>
 /// <param name="IsRunning">The unit is running, starting or about to start.</param>
-internal sealed record GroupMember(string Unit, ClusterUnit Owner, bool IsRunning);
+internal sealed record UnitGroupMember(string Unit, ClusterUnit Owner, bool IsRunning);
 
 /// <summary>Finds the units that run a resource's workload, such as postgresql@17-main.service for postgresql.service.</summary>
 internal static class UnitGroups
@@ -20,10 +20,10 @@ internal static class UnitGroups
     /// unit, because the cluster would not start another. It does not count if it is a resource itself, or if several resources share it.
     /// </summary>
     /// <param name="show">Returns the <see cref="Properties"/> of units as <c>systemctl show</c> prints them, or null.</param>
-    public static async Task<IReadOnlyList<GroupMember>?> FindMembersAsync(
+    public static async Task<IReadOnlyList<UnitGroupMember>?> FindMembersAsync(
         IReadOnlyList<ClusterUnit> units, Func<IEnumerable<string>, Task<string?>> show)
     {
-        List<GroupMember> found = [];
+        List<UnitGroupMember> found = [];
         HashSet<string>? resources = null;
         for (List<(string Name, ClusterUnit Owner)> level = [.. units.Select(static each => (each.Unit, each))]; level.Count > 0;)
         {
@@ -34,7 +34,7 @@ internal static class UnitGroups
             {
                 var id = GetNames(report, "Id")[0];
                 if (resources?.Contains(id) == true || found.Exists(member => member.Unit == id && member.Owner == owner)) continue;
-                found.Add(new GroupMember(id, owner, UnitScanner.GetState(report) != ScannedState.Inactive));
+                found.Add(new UnitGroupMember(id, owner, UnitScanner.GetState(report) != ScannedState.Inactive));
                 var started = StartProperties.SelectMany(property => GetNames(report, property));
                 parts.AddRange(GetNames(report, "ConsistsOf").Intersect(started).Select(part => (part, owner)));
             }

@@ -29,6 +29,7 @@ internal sealed class AssemblyRewriter
         "System.Threading.ThreadPool.UnsafeQueueUserWorkItem", "System.Threading.Tasks.TaskScheduler.get_Default",
         "System.TimeProvider.get_System",
         "System.Diagnostics.Stopwatch.GetTimestamp", "System.Diagnostics.Stopwatch.GetElapsedTime",
+        "Membership.KeeperContract.SleepMeter.Read",
         "Membership.Linux.Libc.TrySetNice", "Membership.Linux.Libc.UseExactTimers",
     ];
 

@@ -31,6 +31,9 @@ public static class DeterministicShims
     /// <summary>Replaces <c>Stopwatch.GetElapsedTime</c> with the elapsed virtual time.</summary>
     public static TimeSpan GetElapsedTime(long since) => World.Time.GetElapsedTime(since);
 
+    /// <summary>Replaces <c>SleepMeter.Read</c> with the virtual time of a host that never sleeps.</summary>
+    public static (long MonotonicNs, long SleptNs) Read(KeeperContract.SleepMeter meter) => (GetTimestamp(), 0);
+
     /// <summary>Replaces <c>Libc.TrySetNice</c>. Reports success without changing the process priority.</summary>
     public static bool TrySetNice(int nice) => true;
 

@@ -44,7 +44,8 @@ public sealed class ServiceProtectionTests
 
         Assert.Equal(plain.Resources[0].Settings, fenced.Resources[0].Settings);
         Assert.Equal(plain.ResourcesDigest, ResourceSpecCodec.Digest(ResourceSpec.ForVersion(fenced.Resources, ProtocolVersions.V7)));
-        Assert.NotEqual(plain.ResourcesDigest, fenced.ResourcesDigest);
+        Assert.Equal(plain.ResourcesDigest, fenced.ResourcesDigest);
+        Assert.NotEqual(plain.ResourcesDigest, ResourceSpecCodec.Digest(fenced.Resources));
     }
 
     [Theory]

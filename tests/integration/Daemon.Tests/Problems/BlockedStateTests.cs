@@ -42,7 +42,7 @@ public sealed class BlockedStateTests
         [
             ReasonCodes.Removed, ReasonCodes.Held, ReasonCodes.StoppedByOperator, ReasonCodes.NodeUnavailable, ReasonCodes.AwaitsGrace,
             ReasonCodes.Suspended, ReasonCodes.StillActive, ReasonCodes.AwaitsDisks, ReasonCodes.AwaitsTransition,
-            ReasonCodes.WritesBlocked,
+            ReasonCodes.WritesBlocked, ReasonCodes.AwaitsStopLimit,
             ReasonCodes.StatusUnknown, ReasonCodes.ExternalRestart, ReasonCodes.ForeignMaster, ReasonCodes.FailedAndStopping,
         ];
         var waits = typeof(ReasonCodes).GetFields().OrderBy(static field => field.MetadataToken)

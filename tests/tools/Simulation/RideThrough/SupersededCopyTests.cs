@@ -1,6 +1,5 @@
 using Membership.Failover;
 using Membership.Simulation.Maintenance;
-using Membership.Virtual;
 using Xunit;
 using static Membership.Simulation.Maintenance.MaintainedCluster;
 
