@@ -577,7 +577,6 @@ public sealed class FailoverNode : IInlineReplicatedTable
         {
             Position = _context.Position,
             Self = _context.Self,
-            GatesUnits = _context.ProtocolVersion >= ProtocolFeatures.UnitGates,
             LocalResources = [.. _keeper.Entries.Keys],
             Applied = [.. _applied],
             SuspendedResources = _rideThrough.SuspendedResources,

@@ -215,9 +215,6 @@ public sealed record FailoverState(
     /// <summary>This node's rank in a tie, from its own knowledge.</summary>
     public NodeRank Rank { get; init; }
 
-    /// <inheritdoc cref="ProtocolFeatures.UnitGates"/>
-    public bool GatesUnits { get; init; }
-
     /// <summary>The node that produced this state.</summary>
     public NodeId Self { get; init; }
 

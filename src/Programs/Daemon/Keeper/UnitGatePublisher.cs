@@ -2,6 +2,7 @@ using System.Threading.Channels;
 using Membership.Daemon.Resources;
 using Membership.Failover;
 using Membership.KeeperContract;
+using Membership.Quorum;
 using Membership.ResourceTypes;
 
 namespace Membership.Daemon.Keeper;
@@ -73,7 +74,8 @@ internal sealed class UnitGatePublisher(
 
     /// <summary>A table that is out of date, or still waits for its configuration, neither removes a gate nor allows a start.</summary>
     private KeeperCommand.SetUnitGates? ChooseCommand(FailoverState state) =>
-        state is { IsPrimary: true, GatesUnits: true } && (state.ConfigurationDigest != 0 || getConfigured().Count == 0)
+        state is { IsPrimary: true, ProtocolVersion: >= ProtocolFeatures.UnitGates }
+        && (state.ConfigurationDigest != 0 || getConfigured().Count == 0)
             ? CreateCommand(state)
             : _sent is null ? null : _sent with { Allowed = [] };
 

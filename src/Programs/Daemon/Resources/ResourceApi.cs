@@ -38,11 +38,11 @@ internal sealed class ResourceApi(
 
     private readonly StreamLimiter _watches = new(WatchesMax, "resources are being watched by");
     private readonly StreamLimiter _consumerStreams = new(ConsumerClientsMax, "resources are being served by");
+    private readonly CopyCommandChecks _copyChecks = new(configuration.GetDisplayName);
 
     /// <summary>Returns a member that has fresh evidence that the daemon with which a node was lost still exists, or null.</summary>
     public Func<NodeId, CancellationToken, Task<NodeId?>> FindObserverOfDaemon { get; init; } =
         static (_, _) => Task.FromResult<NodeId?>(null);
-    private readonly CopyCommandChecks _copyChecks = new(configuration.GetDisplayName);
 
     /// <summary>Returns the content of this node's configuration file.</summary>
     public Func<byte[]> ReadFile { get; init; } = static () => [];

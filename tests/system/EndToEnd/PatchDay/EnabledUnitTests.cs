@@ -56,7 +56,8 @@ public sealed class EnabledUnitTests(ITestOutputHelper output)
         }
 
         await AssertOnlyStartedOnAsync("n1");
-        Assert.DoesNotContain("starts-by-itself", lab.Execute("n1", "mbr status --json").Output, StringComparison.Ordinal);
+        // The first probe may have preceded the gates.
+        await lab.WaitUntilAsync("n1", "{ mbr status --json || true; } | jq -e 'all(.problems[]?; .id | test(\"^starts-by\") | not)'");
 
         lab.Reboot("n3");
         await AssertOnlyStartedOnAsync("n1");
