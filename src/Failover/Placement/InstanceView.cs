@@ -43,6 +43,9 @@ internal readonly record struct InstanceView(string Name, ResourceSpec Spec, ulo
     /// <summary>The table records a copy without a grant on this node.</summary>
     public bool IsUnmanagedHere { get; init; }
 
+    /// <summary>That copy is of an exclusive unit that runs on another node, so it has got past its gate.</summary>
+    public bool IsSurplusHere { get; init; }
+
     /// <summary>
     /// If the instance is unmanaged or not probed on this node, the position from which a probe must have begun to end that doubt.
     /// During a hold the doubt outlasts every probe.

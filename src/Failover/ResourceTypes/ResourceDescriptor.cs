@@ -45,6 +45,9 @@ public abstract class ResourceDescriptor(string name)
     /// <summary>All its work is done by processes that the keeper may be able to freeze.</summary>
     public virtual bool CanFreeze => false;
 
+    /// <summary>The host prevents a start of an exclusive resource of this type outside the cluster.</summary>
+    public virtual bool HasGate => false;
+
     /// <summary>The resource usually holds data that two nodes must not use at once, and that an early kill can damage.</summary>
     public virtual bool IsExclusiveByDefault => false;
 

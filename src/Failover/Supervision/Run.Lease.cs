@@ -10,7 +10,12 @@ internal readonly record struct LeaseExpiry(long LastValidAt, long ExpiredAt);
 /// <content>Carries a run through an expiry of the lease, in any phase (docs/internals/protocol/grace.md).</content>
 public sealed partial class Run
 {
+    /// <summary>A keeper that sees the end of a grace this late has not been running, as in a paused or saved guest.</summary>
+    private static readonly TimeSpan MissedGraceDelay = TimeSpan.FromSeconds(2);
+
     private LeaseExpiry? _suspension;
+    private bool _hasSeenGraceEnd;
+    private long? _frozenAfterGraceAt;
     private LeaseExpiryPolicy? _nextPolicy;   // arrived during the suspension
     private bool _isPolicyUnconfirmed;
     private bool _isSuspensionUnreported;
@@ -31,7 +36,7 @@ public sealed partial class Run
     private bool IsCovered => !IsSuspended && !IsKilled;
 
     private long GraceEnd => _suspension is { } suspension && Record.ExpiryPolicy?.GraceMs is { } graceMs
-        ? suspension.ExpiredAt + (graceMs * Moment.NanosecondsPerMillisecond)
+        ? (_frozenAfterGraceAt ?? suspension.ExpiredAt) + (graceMs * Moment.NanosecondsPerMillisecond)
         : Moment.Never;
 
     private bool CanResume => IsSuspended && !IsStopRequested
@@ -71,6 +76,28 @@ public sealed partial class Run
             : $"the lease expired; {state} because of a hold");
         VerifyFreeze();
         return true;
+    }
+
+    /// <summary>
+    /// Freezes a service that may have been taken over while its host stood still, because an orderly stop would write outdated data. The
+    /// daemon then has one more grace to confirm the grant (invariant I122).
+    /// </summary>
+    internal void FreezeIfGraceWasMissed()
+    {
+        if (!IsOverdue || _hasSeenGraceEnd) return;
+        _hasSeenGraceEnd = true;
+        if (Now.Since(GraceEnd) < MissedGraceDelay || Record.ExpiryPolicy is not { Guarded: true, Action: LeaseExpiryAction.Run }) return;
+        if (!Descriptor.CanFreeze || Record.State is not RunState.Running || !CanResume || !Resource.TryFreeze()) return;
+        _frozenAfterGraceAt = Now.Ns;
+        Log("the grace ended while the keeper was not running; it is frozen, and it is killed unless its grant is confirmed within "
+            + $"{Record.ExpiryPolicy.GraceMs} ms");
+        VerifyFreeze();
+    }
+
+    /// <summary>A daemon with a lease that asks for an ordinary stop knows that the frozen service has not been taken over.</summary>
+    internal void ThawAfterMissedGrace()
+    {
+        if (_frozenAfterGraceAt is not null && Now.HasLease && CanResume && !Resource.WasThawed) Resource.Resume(Now.ExpiryCount);
     }
 
     internal void ReportNewSuspension()
@@ -139,7 +166,7 @@ public sealed partial class Run
     private void EndSuspension(LeaseExpiry suspension)
     {
         Resource.Resume(Now.ExpiryCount);
-        (_suspension, ExpiryCount) = (null, Now.ExpiryCount);
+        (_suspension, _hasSeenGraceEnd, _frozenAfterGraceAt, ExpiryCount) = (null, false, null, Now.ExpiryCount);
         Log($"continues after {(long)Now.Since(suspension.ExpiredAt).TotalMilliseconds} ms without a confirmed lease");
         Effects.Send(new KeeperEvent.Resumed(Record.Name, Record.StartNumber));
         if (_nextPolicy is { } next) SetPolicy(next);

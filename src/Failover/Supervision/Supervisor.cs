@@ -53,6 +53,7 @@ public sealed partial class Supervisor
         {
             case KeeperCommand.Stop { IsSuperseded: true } stop when Find(stop.StartNumber) is { } run: run.KillSuperseded(); break;
             case KeeperCommand.Stop stop when Find(stop.StartNumber) is { } run:
+                run.ThawAfterMissedGrace();
                 run.RequestStop("stopped on request", stop.StopTimeoutMs);
                 break;
             case KeeperCommand.Stop stop: SendNotRunning(stop.Name, stop.StartNumber); break;
@@ -136,6 +137,7 @@ public sealed partial class Supervisor
         if (!now.HasLeaseSince(_handledExpiryCount)) OnLeaseExpired(repeatsKills);
         _handledExpiryCount = now.ExpiryCount;
         if (now.HasLease) _lastValidAt = now.Ns;
+        foreach (var run in Runs) run.FreezeIfGraceWasMissed();
         KillOverdueTimedRuns(repeatsKills);
     }
 

@@ -38,6 +38,23 @@ public class UnitGateTests
 
     [SystemdFact]
     [Trait("Depth", "daemons")]
+    public async Task Gate_that_was_deleted_is_restored_at_the_next_probe()
+    {
+        using var systemd = await PrivateSystemd.StartAsync("db.service", Service);
+        await using var keeper = await KeeperHarness.StartAsync(wrapperCommand: systemd.WrapperCommand);
+        await using var daemon = await keeper.ConnectDaemonAsync();
+        await SendAsync(daemon, [Exclusive]);
+        await WaitForGateAsync(systemd, "db", isPresent: true);
+
+        Assert.Equal(0, systemd.Systemctl("revert", "db.service").Code);
+        await WaitForGateAsync(systemd, "db", isPresent: false);
+        await daemon.ScanAsync(1, Db);
+
+        await WaitForGateAsync(systemd, "db", isPresent: true);
+    }
+
+    [SystemdFact]
+    [Trait("Depth", "daemons")]
     public async Task Running_unit_can_be_restarted_under_a_new_gate_and_without_its_keeper_but_not_after_its_stop()
     {
         using var systemd = await PrivateSystemd.StartAsync("db.service", Service);

@@ -141,12 +141,12 @@ public sealed class ActivityProbeTests
     [Fact]
     public void Failed_probe_does_not_clear_a_copy_that_an_earlier_probe_found()
     {
-        var cluster = FailoverTestCluster.CreateFormed(3, "db type=systemd exclusive prefer=1");
+        var cluster = FailoverTestCluster.CreateFormed(3, "db type=script exclusive prefer=1");
         cluster[3].StartByHand("db");
-        cluster.RunForSeconds(11);
+        cluster.RunForSeconds(61);
 
         cluster[3].ResourcesWithHangingProbe.Add("db");
-        cluster.RunForSeconds(60);
+        cluster.RunForSeconds(130);
 
         Assert.Equal([new NodeId(3)], cluster.StatusOf("db").UnmanagedOn);
     }
@@ -154,9 +154,9 @@ public sealed class ActivityProbeTests
     [Fact]
     public void Unmanaged_copy_on_an_absent_node_is_remembered_across_a_full_restart()
     {
-        var cluster = FailoverTestCluster.CreateFormed(3, "db type=systemd exclusive prefer=1");
+        var cluster = FailoverTestCluster.CreateFormed(3, "db type=script exclusive prefer=1");
         cluster[3].StartByHand("db");
-        cluster.RunForSeconds(11);
+        cluster.RunForSeconds(61);
 
         cluster[1].Start();
         cluster[2].Start();

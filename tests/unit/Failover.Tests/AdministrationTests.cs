@@ -56,7 +56,7 @@ public sealed class AdministrationTests
     [Fact]
     public void Command_stops_only_the_unmanaged_copy_on_its_node()
     {
-        var cluster = FailoverTestCluster.CreateFormed(3, Database);
+        var cluster = FailoverTestCluster.CreateFormed(3, "db unit=db prefer=1");
         cluster[2].StartByHand("db");
         cluster[3].StartByHand("db");
         cluster.RunForSeconds(12);

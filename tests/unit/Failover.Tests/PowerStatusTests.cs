@@ -44,6 +44,23 @@ public sealed class PowerStatusTests
     }
 
     [Fact]
+    public void Changes_of_the_view_do_not_prolong_the_wait_after_a_failed_fencing()
+    {
+        var cluster = CreateWithFenceDevices(3, ExclusiveDb);
+        cluster.FenceDevices.NodesWithFalseSuccess.Add(1);
+        cluster.FormViews([2, 3], [1]);
+        cluster.RunForSeconds(2);
+        cluster.FenceDevices.NodesWithFalseSuccess.Clear();
+        cluster.FormViews([1, 2, 3]);
+        cluster.RunForSeconds(20);
+
+        cluster.FormViews([2, 3], [1]);
+        cluster.RunForSeconds(10);
+
+        Assert.Equal("db@2 running", cluster.ResourceStatesText);
+    }
+
+    [Fact]
     public void Node_that_loses_power_during_a_status_query_counts_as_off_without_fencing()
     {
         var cluster = CreateWithFenceDevices(3, ExclusiveDb);

@@ -62,7 +62,7 @@ public sealed class UnmanagedResourceTests
     [Fact]
     public void Unmanaged_duplicate_of_a_running_resource_is_reported_until_it_stops()
     {
-        var cluster = FailoverTestCluster.CreateFormed(3, "db type=systemd prefer=1 exclusive");
+        var cluster = FailoverTestCluster.CreateFormed(3, "db type=systemd prefer=1");
         cluster[2].StartByHand("db");
         cluster.RunForSeconds(11);
         Assert.Equal("db@1 running", cluster.ResourceStatesText);

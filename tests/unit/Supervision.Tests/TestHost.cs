@@ -137,7 +137,9 @@ internal sealed class TestHost : ISupervisorEffects
             Assert.True(isContained || (Now.HasLease && record.State is RunState.Stopping), "a service runs without its lease");
             if (Now.HasLease || policy is null) continue;
             var isOverdue = Now.Ns - Now.LeaseDeadlineNs >= policy.GraceMs * Millisecond;
-            Assert.True(!isOverdue || resource.Run.IsStopRequested, "a service outlasts its grace");
+            var awaitsVerdict = policy is { Guarded: true, Action: LeaseExpiryAction.Run } && resource.IsFrozen
+                && Now.Ns - resource.FrozenAt < policy.GraceMs * Millisecond;
+            Assert.True(!isOverdue || awaitsVerdict || resource.Run.IsStopRequested, "a service outlasts its grace");
             if (policy.Guarded ? isOverdue : record.Exclusive is not false)
                 Assert.False(Core.MayFeedWatchdog(Now), "the watchdog is fed although the other nodes rely on the reset");
         }

@@ -68,6 +68,8 @@ internal sealed class TestResource(TestHost host, Run run, TestService service) 
 
     public bool IsFrozen { get; private set; } = service.IsFrozen;
 
+    public long FrozenAt { get; private set; }
+
     public bool WasThawed => IsFrozen && !Service.IsFrozen;
 
     /// <summary>Ends an action in progress, successfully unless another result is given.</summary>
@@ -129,7 +131,11 @@ internal sealed class TestResource(TestHost host, Run run, TestService service) 
 
     public void Kill() => (_isKilled, Service.IsAlive) = (true, false);
 
-    public bool TryFreeze() => IsFrozen = Service.IsFrozen = true;
+    public bool TryFreeze()
+    {
+        FrozenAt = host.Now.Ns;
+        return IsFrozen = Service.IsFrozen = true;
+    }
 
     public void Thaw()
     {
@@ -140,7 +146,9 @@ internal sealed class TestResource(TestHost host, Run run, TestService service) 
     public void Resume(long expiryCount)
     {
         Assert.False(WasThawed, "a service is resumed although it has run without a lease");
-        Service.GrantedUnder = Assert.IsType<KeeperCommand.Resume>(host.LastCommand).Breaks;
+        if (host.LastCommand is KeeperCommand.Stop stop)
+            Assert.True(!stop.IsSuperseded && host.Now.HasLease && run.Record.ExpiryPolicy is { Guarded: true }, "thawed for its stop");
+        else Service.GrantedUnder = Assert.IsType<KeeperCommand.Resume>(host.LastCommand).Breaks;
         IsFrozen = Service.IsFrozen = false;
     }
 

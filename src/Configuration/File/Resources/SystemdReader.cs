@@ -19,7 +19,7 @@ internal sealed class SystemdReader() : ResourceReader(Table)
     [
         new("unit", AnyText)
         {
-            Meaning = "The unit. Do not enable it on any node: only the cluster may start it.",
+            Meaning = "The unit. Only the cluster may start it, so do not enable it unless the resource is exclusive.",
             IsRequired = true,
             RangeText = "a unit name as for `systemctl`",
         },

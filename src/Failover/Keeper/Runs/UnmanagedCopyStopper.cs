@@ -5,7 +5,7 @@ using Membership.KeeperContract;
 
 namespace Membership.Keeper.Runs;
 
-/// <summary>Stops a copy that the cluster did not start, at an operator's request. The copy never becomes a run.</summary>
+/// <summary>Stops a copy that the cluster did not start. The copy never becomes a run.</summary>
 internal sealed class UnmanagedCopyStopper(ResourceFactory factory, KeeperLog log)
 {
     private readonly ConcurrentDictionary<string, Task> _stops = [];
@@ -24,7 +24,7 @@ internal sealed class UnmanagedCopyStopper(ResourceFactory factory, KeeperLog lo
         var stop = Task.Run(async () =>
         {
             var error = FindObstacle(record, held) ?? await StopAsync(record);
-            log.WriteLine($"{name}: the unmanaged copy {(error is null ? "was stopped on request" : $"was not stopped: {error}")}");
+            log.WriteLine($"{name}: the unmanaged copy {(error is null ? "was stopped" : $"was not stopped: {error}")}");
             return new KeeperEvent.UnmanagedStopEnded(name, error);
         });
         _stops[name] = stop;

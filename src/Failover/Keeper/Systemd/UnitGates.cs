@@ -17,7 +17,7 @@ internal sealed class UnitGates(string directory, UnitPermits permits, ChildProc
 
     private static readonly TimeSpan CommandTimeout = TimeSpan.FromSeconds(30);
 
-    /// <summary>The interval for finding new parts, and gates that <c>systemctl revert</c> has deleted.</summary>
+    /// <summary>The interval for finding new parts, and gates that were edited.</summary>
     private static readonly TimeSpan CheckInterval = TimeSpan.FromMinutes(1);
 
     /// <summary>Exists from a change until systemd has loaded it, so that the next keeper makes up for a missing reload.</summary>
@@ -29,6 +29,7 @@ internal sealed class UnitGates(string directory, UnitPermits permits, ChildProc
     private Task _change = Task.CompletedTask;
     private long? _checkedAt;   // Null if the last update did not get through.
     private volatile string? _failure;
+    private volatile IReadOnlyList<string> _paths = [];   // systemctl revert deletes such a file.
 
     /// <summary>Completes when the latest list of units has been applied, or that has failed.</summary>
     public Task Settled
@@ -61,7 +62,7 @@ internal sealed class UnitGates(string directory, UnitPermits permits, ChildProc
         lock (_gate)
         {
             var isCurrent = _checkedAt is { } at && (_units is [] || time.GetElapsedTime(at) < CheckInterval);
-            if (_units is { } units && _update.IsCompleted && !isCurrent) _ = BeginUpdate(units);
+            if (_units is { } units && _update.IsCompleted && !(isCurrent && _paths.All(File.Exists))) _ = BeginUpdate(units);
         }
     }
 
@@ -138,6 +139,8 @@ internal sealed class UnitGates(string directory, UnitPermits permits, ChildProc
             files.Write(member.Unit, Encoding.UTF8.GetBytes(text));
             if (!isHostsOwn) log.WriteLine($"unit {member.Unit} now starts only when the cluster allows it");
         }
+
+        _paths = members.ConvertAll(member => files.GetPath(member.Unit));
     }
 
     private string BuildGate(string owner) =>

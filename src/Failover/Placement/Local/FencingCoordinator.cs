@@ -38,6 +38,8 @@ internal sealed class FencingCoordinator(LocalContext context, KeeperTracker kee
     private bool _owesBegunDecision;                 // the current view does not know of it
     private bool _hadKeeper;
     private ulong _lastOrderNumber;
+    private (LogPosition DecidedAt, Instant End)? _failure;   // of the open operation
+    private bool _hasFailureExpired;
 
     /// <summary>The plan of the active protocol version. The members activate a version together, so a pair agrees on its turns.</summary>
     public FencingPlan Plan
@@ -110,6 +112,7 @@ internal sealed class FencingCoordinator(LocalContext context, KeeperTracker kee
     {
         UpdateTrackers(now);
         NextDeadline = _trackers.Count > 0 && now < _permissions.StartupGraceEnd ? _permissions.StartupGraceEnd : Instant.Never;
+        TrackFailure(now);
         var hasKeeperReturned = keeper.AcceptsCommands && !_hadKeeper;
         _hadKeeper = keeper.AcceptsCommands;
         foreach (var tracker in _trackers.Values)
@@ -129,10 +132,7 @@ internal sealed class FencingCoordinator(LocalContext context, KeeperTracker kee
     public IEnumerable<(Operation Operation, TimeSpan Delay)> GetTimers()
     {
         if (Fencing.Records.FenceOperation is { } operation)
-        {
-            var wait = ReplicationOptions.GetLeaseExpiryWait(TimeSpan.FromMilliseconds(operation.Milliseconds));
-            yield return (new Operation.FenceExpired(operation.DecidedAt), wait);
-        }
+            yield return (new Operation.FenceExpired(operation.DecidedAt), _hasFailureExpired ? TimeSpan.Zero : GetExpiryWait(operation));
 
         if (!context.IsFirstMember) yield break;
         foreach (var (node, record) in Fencing.Records.Nodes)
@@ -141,6 +141,21 @@ internal sealed class FencingCoordinator(LocalContext context, KeeperTracker kee
             if (Fencing.GetWatchdogWait(node) is { } reset)
                 yield return (new Operation.NodeProvedDown(node, context.Table.GetAbsenceId(node), DownProof.Watchdog, false), reset);
         }
+    }
+
+    private static TimeSpan GetExpiryWait(FenceOperation operation) =>
+        ReplicationOptions.GetLeaseExpiryWait(TimeSpan.FromMilliseconds(operation.Milliseconds));
+
+    /// <summary>
+    /// Each view starts the timer of an open operation again, because its executor may yet begin. One that has failed sends nothing more,
+    /// so its time runs on through the views. It blocks all other fencing until then.
+    /// </summary>
+    private void TrackFailure(Instant now)
+    {
+        if (Fencing.Records.FenceOperation is not { HasFailed: true } failed) _failure = null;
+        else if (_failure?.DecidedAt != failed.DecidedAt) _failure = (failed.DecidedAt, now + GetExpiryWait(failed));
+        _hasFailureExpired = now >= _failure?.End;
+        if (!_hasFailureExpired && _failure is { End: var end } && end < NextDeadline) NextDeadline = end;
     }
 
     private void UpdateTrackers(Instant now)

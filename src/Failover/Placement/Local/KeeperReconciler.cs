@@ -5,6 +5,7 @@ internal sealed class KeeperReconciler(LocalContext context, KeeperTracker keepe
 {
     private readonly HashSet<ulong> _refusedStartNumbers = [];
     private readonly SortedSet<string> _unmanagedToStop = new(StringComparer.Ordinal);
+    private HashSet<string> _surplus = [];   // A stop that fails is not repeated, and the status goes on reporting the copy.
     private bool _isLeaseExpired;
     private bool _awaitsLease;
 
@@ -29,6 +30,9 @@ internal sealed class KeeperReconciler(LocalContext context, KeeperTracker keepe
     public void Reconcile(IReadOnlyList<InstanceView> instances, IFailoverEffects effects)
     {
         startCheck.ForgetEndedGrants();
+        HashSet<string> surplus = [.. instances.Where(static each => each.IsSurplusHere).Select(static each => each.Name)];
+        _unmanagedToStop.UnionWith(surplus.Except(_surplus));
+        _surplus = surplus;
         foreach (var name in _unmanagedToStop) StopUnmanaged(name, effects);
         _unmanagedToStop.Clear();
         foreach (var name in context.Table.ListSuperseded(context.Self)) KillSuperseded(name, effects);
@@ -201,7 +205,7 @@ internal sealed class KeeperReconciler(LocalContext context, KeeperTracker keepe
         effects.Keeper.Send(new KeeperCommand.SetHold(name, entry.StartNumber, isOnHold, active));
     }
 
-    /// <summary>Carries out an operator's command, unless the copy has been adopted or a managed resource relies on it.</summary>
+    /// <summary>Stops a copy that the cluster did not start, unless it has been adopted or a managed resource relies on it.</summary>
     private void StopUnmanaged(string name, IFailoverEffects effects)
     {
         if (context.FindInstance(name) is not { IsUnmanagedHere: true, Grant: null, Spec: var spec }) return;

@@ -353,6 +353,12 @@ internal sealed class ResourceTable(TableState state, Dictionary<ulong, IReadOnl
         state.Fencing.Evacuating.UnionWith(state.CreateFencingPolicy(quorum: null).FindMembersToEvacuate());
     }
 
+    /// <summary>Other types are left alone, because the status of a script or an agent may describe a thing that all nodes share.</summary>
+    private bool IsSurplusUnit(InstanceEntry entry, NodeId node) =>
+        Activity.ProtocolVersion >= ProtocolFeatures.UnitGates
+        && entry is { Spec: { Exclusive: true, Capabilities.HasGate: true }, Activity: { IsHeld: false, IsRemoved: false } }
+        && entry.Spec.MayRunOn(node) && entry.Holder is { } holder && holder != node && entry.Observe(holder) == Observation.Active;
+
     private InstanceView CreateView(InstanceEntry entry, NodeId node)
     {
         var (activity, own) = (entry.Activity, entry.Activity.FindGrant(node));
@@ -377,6 +383,7 @@ internal sealed class ResourceTable(TableState state, Dictionary<ulong, IReadOnl
             HasFailedEverywhere = entry.Wish.HasFailed,
             MayFailBack = entry.IsRunning && entry.Holder == node && InstanceEvents.MayFailBack(Nodes, entry),
             IsUnmanagedHere = activity.HasDoubt(node, DoubtCause.Unmanaged),
+            IsSurplusHere = activity.HasDoubt(node, DoubtCause.Unmanaged) && IsSurplusUnit(entry, node),
             ProbeWantedFrom = ProbeEvidence.GetProbeWantedFrom(Activity, activity, node),
             AwaitsSurplusProbe = DefaultProtection.AwaitsProbe(entry, node),
         };

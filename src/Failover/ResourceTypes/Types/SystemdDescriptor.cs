@@ -15,6 +15,8 @@ internal sealed class SystemdDescriptor() : ResourceDescriptor<SystemdSettings>(
 
     public override bool CanFreeze => true;
 
+    public override bool HasGate => true;
+
     public override string RemoveHealthCheck(string settings) => Change(settings, static parsed => parsed with { Health = null });
 
     protected override IEnumerable<ResourceClaim> ListOwnClaims(string resource, SystemdSettings settings) =>

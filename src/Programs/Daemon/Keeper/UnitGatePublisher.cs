@@ -1,7 +1,9 @@
+using System.Text;
 using System.Threading.Channels;
 using Membership.Daemon.Resources;
 using Membership.Failover;
 using Membership.KeeperContract;
+using Membership.Links;
 using Membership.Quorum;
 using Membership.ResourceTypes;
 
@@ -23,9 +25,9 @@ internal sealed class UnitGatePublisher(
         var all = (
             from resource in state.Resources
             where !resource.IsForgotten
-            let settings = resource.Spec.FindSettings<SystemdSettings>()
-            where settings is not null
-            select (settings.Unit, Resource: resource, resource.Spec.Exclusive, MayRunHere: resource.Spec.MayRunOn(state.Self))).ToList();
+            let unit = resource.Spec.FindSettings<SystemdSettings>()?.Unit ?? FindMountUnit(resource.Spec, state.Self)
+            where unit is not null
+            select (Unit: unit, Resource: resource, resource.Spec.Exclusive, MayRunHere: resource.Spec.MayRunOn(state.Self))).ToList();
         var outside = all.FindAll(static each => each is { Exclusive: true, MayRunHere: true, Resource.PossibleCopies: not null });
 
         // Resources on different nodes may share a unit. The one that may run here decides.
@@ -71,6 +73,25 @@ internal sealed class UnitGatePublisher(
             _sendingSlot.Reader.TryRead(out _);
         }
     }
+
+    /// <summary>
+    /// Returns the unit by which systemd would mount an exclusive file system: for <c>/etc/fstab</c>, or for a service that requires it,
+    /// even one that its own gate then skips. The keeper mounts without that unit.
+    /// </summary>
+    private static string? FindMountUnit(ResourceSpec spec, NodeId node) =>
+        spec.Exclusive && spec.MayRunOn(node)
+        && (spec.FindSettings<MountSettings>() ?? spec.FindSettings<OcfSettings>()?.FindEquivalentMount()) is { At: ['/', ..] path }
+            ? string.Concat(Encoding.UTF8.GetBytes(string.Join('/', path.Split('/', StringSplitOptions.RemoveEmptyEntries))).Select(Escape))
+                + ".mount"
+            : null;
+
+    /// <summary>Escapes a byte of a path as <c>systemd-escape</c> does.</summary>
+    private static string Escape(byte value, int index) => (char)value switch
+    {
+        '/' => "-",
+        var plain when char.IsAsciiLetterOrDigit(plain) || plain is ':' or '_' || (plain == '.' && index > 0) => $"{plain}",
+        _ => $@"\x{value:x2}",
+    };
 
     /// <summary>A table that is out of date, or still waits for its configuration, neither removes a gate nor allows a start.</summary>
     private KeeperCommand.SetUnitGates? ChooseCommand(FailoverState state) =>

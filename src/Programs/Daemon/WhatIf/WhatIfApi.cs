@@ -320,19 +320,20 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceHistory resourceStat
                 continue;
             if (from == resource.Owner && from is { } stays && pauses.Paused.Contains(stays)) continue;
             var fencing = waits.FindAll(wait => wait.Resources.Contains(resource.Spec.Name));
-            var downtime = fencing.Count > 0 ? fencing.Max(static wait => wait.Shortest)
+            var (shortest, longest) = fencing.Count > 0
+                ? (fencing.Max(static wait => wait.Shortest), fencing.Max(static wait => wait.Longest))
                 : from is { } gone && scenario.Lost.Contains(gone)
                     ? GetTakeoverTime(
                         gone, awaitingGrace.Contains(resource.Spec.Name), graces.GetValueOrDefault(resource.Spec.Name).Delay, scenario)
-                : TimeSpan.Zero;
+                : default;
             yield return new Proto.SupposedChange
             {
                 Name = resource.Spec.Name,
                 From = from?.Value ?? 0,
                 To = resource.Owner?.Value ?? 0,
                 Reason = node.QuorumFormatter.Format(restart?.Text ?? resource.Reason),
-                SilentMs = (long)downtime.TotalMilliseconds,
-                SilentMaxMs = fencing.Select(static wait => (long)wait.Longest.TotalMilliseconds).DefaultIfEmpty().Max(),
+                SilentMs = (long)shortest.TotalMilliseconds,
+                SilentMaxMs = (long)longest.TotalMilliseconds,
                 NeedsOperator = resource.NeedsOperator,
             };
         }
@@ -346,14 +347,19 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceHistory resourceStat
         }
     }
 
-    /// <summary>Returns the wait for a resource that needs no fencing. A fence device that reports "off" ends the grace.</summary>
-    private TimeSpan GetTakeoverTime(NodeId lost, bool awaitsGrace, TimeSpan ownGraceDelay, WhatIfScenario scenario)
+    /// <summary>
+    /// Returns the wait for a resource that needs no fencing. A fence device that reports "off" ends the grace, but may have lost its power
+    /// too. The longest wait is zero if it does not differ.
+    /// </summary>
+    private (TimeSpan Shortest, TimeSpan Longest) GetTakeoverTime(
+        NodeId lost, bool awaitsGrace, TimeSpan ownGraceDelay, WhatIfScenario scenario)
     {
         var configuration = node.CurrentConfiguration.Value;
         var expiry = FencingWait.GetTimeUntilLeasesExpire(configuration);
         var isSeenOff = scenario.NodesWithoutPower.Contains(lost) && configuration.FindNode(lost)?.FencingLevels.Count > 0;
-        if (!isSeenOff) expiry += ownGraceDelay;
-        return awaitsGrace && !isSeenOff && configuration.Timing.Grace > expiry ? configuration.Timing.Grace : expiry;
+        var unseen = expiry + ownGraceDelay;
+        if (awaitsGrace && configuration.Timing.Grace > unseen) unseen = configuration.Timing.Grace;
+        return isSeenOff && unseen > expiry ? (expiry, unseen) : (unseen, TimeSpan.Zero);
     }
 
     /// <summary>

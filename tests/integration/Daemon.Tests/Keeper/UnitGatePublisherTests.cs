@@ -20,6 +20,18 @@ public sealed class UnitGatePublisherTests
         Assert.Equal("- - -", DescribeExceptions(cluster));
     }
 
+    [Theory]
+    [InlineData("/srv/files", "srv-files.mount")]
+    [InlineData("/srv/my-dätä/", @"srv-my\x2dd\xc3\xa4t\xc3\xa4.mount")]
+    [InlineData("/.a/.b", @"\x2ea-.b.mount")]
+    public void Mount_unit_of_an_exclusive_mount_has_a_gate_where_the_resource_may_run(string path, string unit)
+    {
+        var cluster = FailoverTestCluster.CreateFormed(3, $"disk exclusive device=/dev/a:{path} only=1,2; other device=/dev/b:/mnt");
+
+        Assert.Equal([new ClusterUnit(unit, true, true)], CreateCommand(cluster[2]).Units);
+        Assert.Empty(CreateCommand(cluster[3]).Units);
+    }
+
     [Fact]
     public void Resource_that_may_run_on_a_node_decides_about_a_shared_unit()
     {

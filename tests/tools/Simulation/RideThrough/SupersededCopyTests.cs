@@ -10,16 +10,10 @@ public sealed class SupersededCopyTests
 {
     private const string Database = "db";
 
-    private readonly MaintainedCluster _cluster = new(QuorumSetup.Majority, false, null, static options => options with
-    {
-        Grace = TimeSpan.FromSeconds(4),
-        Resources =
-        [
-            new("address", "ip", "{}"),
-            new("disk", "mount", "{}") { Exclusive = true, With = "address" },
-            new(Database, "systemd", "{}") { Exclusive = true, With = "disk" },
-        ],
-    });
+    private readonly MaintainedCluster _cluster = CreateCluster(
+        new("address", "ip", "{}"),
+        new("disk", "mount", "{}") { Exclusive = true, With = "address" },
+        new(Database, "systemd", "{}") { Exclusive = true, With = "disk" });
 
     [Theory]
     [InlineData(false)]
@@ -45,6 +39,54 @@ public sealed class SupersededCopyTests
         _cluster.Settle("the guest returned", stopped: hasSuccessorStopped ? [Database] : []);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Guest_that_resumes_after_its_grace_never_stops_its_copy_in_order(bool staysCutOff)
+    {
+        _cluster.StartAll();
+        var guest = _cluster.GetOwner(Database);
+        guest.SaveAsGuest(30 * Second);
+        _cluster.Isolate(guest);
+        _cluster.Wait(5 * Second);
+        _cluster.GetOther(guest).SubmitOperatorCommand(new Operation.ConfirmDown(guest.Id));
+        _cluster.Wait(27 * Second);
+
+        if (!staysCutOff) _cluster.World.Network.HealAll();
+        _cluster.Wait(10 * Second);
+
+        Assert.False(guest.RunsService(Database) || guest.RunsService("disk"));
+        Assert.NotEqual(0, guest.KilledProcessCount);
+    }
+
+    [Fact]
+    public void Copy_that_nobody_has_taken_over_during_a_long_pause_follows_its_address_in_order()
+    {
+        _cluster.StartAll();
+        var guest = _cluster.GetOwner(Database);
+
+        guest.SaveAsGuest(30 * Second);
+        _cluster.Wait(40 * Second);
+
+        _cluster.Settle("the guest returned");
+        Assert.Equal(0, guest.KilledProcessCount);
+    }
+
+    [Fact]
+    public void Copy_that_nobody_has_taken_over_during_a_long_pause_continues()
+    {
+        var cluster = CreateCluster(new ResourceSpec(Database, "systemd", "{}") { Exclusive = true });
+        cluster.StartAll();
+        var guest = cluster.GetOwner(Database);
+        var process = Assert.Single(guest.ListProcesses());
+
+        guest.SaveAsGuest(30 * Second);
+        cluster.Wait(40 * Second);
+
+        cluster.Settle("the guest returned");
+        Assert.Equal(process, Assert.Single(guest.ListProcesses()));
+    }
+
     [Fact]
     public void Exclusive_copy_that_only_lacks_quorum_stops_in_order_although_its_address_has_moved()
     {
@@ -61,4 +103,7 @@ public sealed class SupersededCopyTests
         _cluster.Settle("the owner returned");
         Assert.Equal(0, owner.KilledProcessCount);
     }
+
+    private static MaintainedCluster CreateCluster(params ResourceSpec[] resources) =>
+        new(QuorumSetup.Majority, false, null, options => options with { Grace = TimeSpan.FromSeconds(4), Resources = resources });
 }
