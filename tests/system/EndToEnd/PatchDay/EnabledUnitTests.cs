@@ -99,6 +99,36 @@ public sealed class EnabledUnitTests(ITestOutputHelper output)
         lab.Run("n2", $"apt-get remove --yes membership && ! ls {Gates} && systemctl start postgresql && pg_isready");
     }
 
+    [LabFact]
+    public async Task Standby_boots_without_the_disk_that_its_unit_requires_and_a_copy_without_a_gate_is_stopped()
+    {
+        using var lab = new DebianLab(output.WriteLine);
+        foreach (var host in lab.Names)
+            lab.Run(host, """
+                cd /etc/systemd/system
+                printf '%s\n' [Mount] What=/dev/shared-files Where=/srv/files Type=ext4 >srv-files.mount
+                printf '%s\n' [Service] 'ExecStart=/bin/sleep 1d' [Install] WantedBy=multi-user.target | tee app.service >late.service
+                printf '%s\n' [Unit] RequiresMountsFor=/srv/files >>app.service
+                systemctl enable app late
+                """);
+        lab.StartCluster("""
+            resources:
+              - { name: files, type: mount, device: /dev/shared-files, at: /srv/files, fstype: ext4, prefer: n1 }
+              - { name: app, type: systemd, unit: app, with: files }
+
+            """);
+        await lab.WaitUntilRunningAsync("app", "n1");
+        await lab.WaitUntilAsync("n2", $"test $(ls {Gates} | wc -l) = 2");
+
+        lab.Run("n1", "mbr fence off n2 --yes n2 && mbr resource add late systemd unit=late prefer=n1 --yes");
+        await lab.WaitUntilRunningAsync("late", "n1");
+        lab.PowerOn("n2");
+
+        await lab.WaitUntilAsync("n2", "journalctl -b -u membership-keeper | grep 'late: the unmanaged copy was stopped'");
+        Assert.NotEqual(0, lab.Execute("n2", "findmnt /srv/files || systemctl is-active app late").Code);
+        lab.Run("n1", "systemctl is-active app && systemctl is-active late");
+    }
+
     private async Task<DebianLab> StartAsync()
     {
         var lab = new DebianLab(output.WriteLine);
