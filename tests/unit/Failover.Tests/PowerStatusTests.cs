@@ -44,6 +44,19 @@ public sealed class PowerStatusTests
     }
 
     [Fact]
+    public void Wait_after_a_failed_fencing_is_not_overdue()
+    {
+        var cluster = CreateWithFenceDevices(3, ExclusiveDb);
+        cluster.FenceDevices.NodesWithFalseSuccess.Add(1);
+        cluster.FormViews([2, 3], [1]);
+
+        cluster.RunForSeconds(24);
+
+        Assert.Single(cluster.FenceDevices.PowerCommands);
+        Assert.True(Assert.IsType<Quorum.Outlook.Until>(cluster.StatusOf("db").Outlook).Deadline > cluster.Now);
+    }
+
+    [Fact]
     public void Changes_of_the_view_do_not_prolong_the_wait_after_a_failed_fencing()
     {
         var cluster = CreateWithFenceDevices(3, ExclusiveDb);

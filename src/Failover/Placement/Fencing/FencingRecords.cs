@@ -15,7 +15,11 @@ namespace Membership.Failover.Fencing;
 /// The devices did not report "off". They may still carry out the command, so the operation stays open until its time has passed.
 /// </param>
 internal sealed record FenceOperation(
-    NodeId Executor, NodeId Node, ulong AbsenceId, LogPosition DecidedAt, uint Milliseconds, bool StaysOff, bool HasFailed = false);
+    NodeId Executor, NodeId Node, ulong AbsenceId, LogPosition DecidedAt, uint Milliseconds, bool StaysOff, bool HasFailed = false)
+{
+    /// <summary>The time for which a member waits before it closes the operation, which allows for the drift of the clocks.</summary>
+    public TimeSpan ExpiryWait => ReplicationOptions.GetLeaseExpiryWait(TimeSpan.FromMilliseconds(Milliseconds));
+}
 
 /// <summary>How the last fencing operation on a node ended. The values are replicated, so they are never renumbered.</summary>
 internal enum FenceOutcome : byte

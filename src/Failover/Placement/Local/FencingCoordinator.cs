@@ -132,7 +132,7 @@ internal sealed class FencingCoordinator(LocalContext context, KeeperTracker kee
     public IEnumerable<(Operation Operation, TimeSpan Delay)> GetTimers()
     {
         if (Fencing.Records.FenceOperation is { } operation)
-            yield return (new Operation.FenceExpired(operation.DecidedAt), _hasFailureExpired ? TimeSpan.Zero : GetExpiryWait(operation));
+            yield return (new Operation.FenceExpired(operation.DecidedAt), _hasFailureExpired ? TimeSpan.Zero : operation.ExpiryWait);
 
         if (!context.IsFirstMember) yield break;
         foreach (var (node, record) in Fencing.Records.Nodes)
@@ -143,9 +143,6 @@ internal sealed class FencingCoordinator(LocalContext context, KeeperTracker kee
         }
     }
 
-    private static TimeSpan GetExpiryWait(FenceOperation operation) =>
-        ReplicationOptions.GetLeaseExpiryWait(TimeSpan.FromMilliseconds(operation.Milliseconds));
-
     /// <summary>
     /// Each view starts the timer of an open operation again, because its executor may yet begin. One that has failed sends nothing more,
     /// so its time runs on through the views. It blocks all other fencing until then.
@@ -153,7 +150,7 @@ internal sealed class FencingCoordinator(LocalContext context, KeeperTracker kee
     private void TrackFailure(Instant now)
     {
         if (Fencing.Records.FenceOperation is not { HasFailed: true } failed) _failure = null;
-        else if (_failure?.DecidedAt != failed.DecidedAt) _failure = (failed.DecidedAt, now + GetExpiryWait(failed));
+        else if (_failure?.DecidedAt != failed.DecidedAt) _failure = (failed.DecidedAt, now + failed.ExpiryWait);
         _hasFailureExpired = now >= _failure?.End;
         if (!_hasFailureExpired && _failure is { End: var end } && end < NextDeadline) NextDeadline = end;
     }

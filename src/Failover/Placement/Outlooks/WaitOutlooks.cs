@@ -147,6 +147,9 @@ internal sealed class WaitOutlooks(
         var attempts = (ulong)(fencing.Records.Find(node)?.RecentAttempts.Count ?? 0);
         var occasion = nodes.ViewBeganAt with { Step = (attempts << 32) | ((ulong)outlook.Kind << 16) | outlook.Member.Value };
         var isUnmet = outlook.Kind == FencingOutlookKind.WillFenceAfterStartup;
+
+        // No fencing begins while the devices may still carry out one that has failed.
+        var blocked = fencing.Records.FenceOperation is { HasFailed: true } failed ? failed.ExpiryWait : TimeSpan.Zero;
         return outlook.Kind switch
         {
             FencingOutlookKind.InProgress when fencing.Records.FenceOperation is { } operation => ForOperation(operation, []),
@@ -155,14 +158,13 @@ internal sealed class WaitOutlooks(
             FencingOutlookKind.Querying =>
                 clock.Until(new Wait(WaitStep.PowerQuery, node), occasion, since => GetPowerQueryEnd(node, since), [confirm]),
             _ => clock.Until(
-                new Wait(WaitStep.FencingDelay, node), occasion,
-                since => clock.Timers?.GetFencingStart(node, since + LeaseWait, isUnmet) ?? since, [confirm]),
+                new Wait(WaitStep.FencingDelay, node), blocked > TimeSpan.Zero ? occasion with { Step = ~occasion.Step } : occasion,
+                since => clock.Timers?.GetFencingStart(node, since + LeaseWait + blocked, isUnmet) ?? since, [confirm]),
         };
     }
 
     private Outlook.Until ForOperation(FenceOperation operation, IEnumerable<Remedy> remedies) => clock.Until(
-        new Wait(WaitStep.Fencing, operation.Node), operation.DecidedAt,
-        since => since + ReplicationOptions.GetLeaseExpiryWait(TimeSpan.FromMilliseconds(operation.Milliseconds)), remedies);
+        new Wait(WaitStep.Fencing, operation.Node), operation.DecidedAt, since => since + operation.ExpiryWait, remedies);
 
     private Instant GetPowerQueryEnd(NodeId node, Instant since) => clock.Timers?.GetPowerQueryEnd(node, since) ?? since;
 }

@@ -44,8 +44,8 @@ internal sealed class FencedCluster : IAsyncDisposable
     public const string SecondPduAddress = "10.0.9.2";
 
     /// <summary>Three nodes, of which n3 has two power supplies.</summary>
-    public static ClusterTopology ThreeNodes { get; } =
-        new(["n1", "n2", "n3"], 1, "{ mode: majority }", ResourcesYaml) { ExtraNodeKeys = static name => FormatFenceSetting(name) };
+    public static ClusterTopology ThreeNodes { get; } = new(["n1", "n2", "n3"], 1, "{ mode: majority }", ResourcesYaml)
+    { ExtraNodeKeys = static name => FormatFenceSetting(name, ", off_within: 10s") };
 
     /// <summary>Two nodes without a witness.</summary>
     public static ClusterTopology TwoNodes { get; } = new(
@@ -221,7 +221,7 @@ internal sealed class FencedCluster : IAsyncDisposable
         };
 
     /// <summary>Returns a node's <c>fence</c> setting, in the form that the manual uses.</summary>
-    private static string FormatFenceSetting(string machine, string more = "") =>
+    private static string FormatFenceSetting(string machine, string more) =>
         $", fence: [[{string.Join(", ", OutletsOf(machine).Select(outlet => $"{{ agent: fence_apc, ip: {outlet.Device}, plug: {outlet.Plug}, username: ha, secret_file: apc.secret{more} }}"))}]]";
 
     private string DescribeAllHosts() =>
