@@ -86,6 +86,7 @@ internal static class ServiceCluster
             type: process
             command: [/usr/sbin/nginx, -c, /etc/nginx/web.conf]
             with: web-ip
+            exclusive: false
             health: { http: "http://127.0.0.1:{{Web.Port}}/", every: 1s, timeout: 1s, fall: 2 }
           - { name: disk, type: mount, device: /dev/shared-files, at: /srv/files, fstype: ext4 }
           - { name: writer, type: process, command: [/lab/writer.py, /lab], directory: /srv/files, with: disk }
@@ -106,7 +107,7 @@ internal static class ServiceCluster
             servers: [10.0.0.1, 10.0.0.2, 10.0.0.3]
             health: { http: /, every: 1s, fall: 2 }
           - { name: site-ip, type: ip, address: {{Site.Address}}/24 }
-          - { name: site, type: systemd, unit: nginx, check: 3s, with: site-ip }
+          - { name: site, type: systemd, unit: nginx, check: 3s, with: site-ip, exclusive: false }
           - { name: mariadb-disk, type: mount, device: /dev/shared-db, at: /var/lib/mysql, fstype: ext4 }
           - { name: mariadb, type: systemd, unit: mariadb, check: 3s, with: mariadb-disk, exclusive: true }
           - { name: mariadb-ip, type: ip, address: {{MariaDb.Address}}/24, with: mariadb, exclusive: true }
