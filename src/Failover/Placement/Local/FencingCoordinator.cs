@@ -16,6 +16,9 @@ internal sealed class FencingCoordinator(LocalContext context, KeeperTracker kee
     /// <summary>Members act one after another, each this long after the previous one.</summary>
     private static readonly TimeSpan MemberStagger = TimeSpan.FromSeconds(5);
 
+    /// <summary>A timer starts again until its operation has been applied, so even one that is overdue needs a delay.</summary>
+    private static readonly TimeSpan ExpiryRepeat = TimeSpan.FromMilliseconds(500);
+
     /// <summary>A crashed daemon is back within this time. Its node is left alone for that long unless something waits for it.</summary>
     private static readonly TimeSpan DaemonRestartTime = TimeSpan.FromSeconds(3);
 
@@ -132,7 +135,7 @@ internal sealed class FencingCoordinator(LocalContext context, KeeperTracker kee
     public IEnumerable<(Operation Operation, TimeSpan Delay)> GetTimers()
     {
         if (Fencing.Records.FenceOperation is { } operation)
-            yield return (new Operation.FenceExpired(operation.DecidedAt), _hasFailureExpired ? TimeSpan.Zero : operation.ExpiryWait);
+            yield return (new Operation.FenceExpired(operation.DecidedAt), _hasFailureExpired ? ExpiryRepeat : operation.ExpiryWait);
 
         if (!context.IsFirstMember) yield break;
         foreach (var (node, record) in Fencing.Records.Nodes)
