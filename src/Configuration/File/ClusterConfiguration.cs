@@ -99,7 +99,7 @@ public sealed record ClusterConfiguration
     /// </summary>
     public ulong ResourcesDigest => ResourceSpecCodec.Digest([.. Resources.Select(static spec => spec.WithoutDefaultProtection())]);
 
-    /// <summary>What the fence devices and watchdogs of this file mean for its services.</summary>
+    /// <summary>The services without an <c>exclusive</c> key that cannot be fenced, or that run in a fenced pair.</summary>
     public ServiceProtection Protection { get; init; } = ServiceProtection.None;
 
     /// <summary>Returns the resources as a table understands them at its protocol version.</summary>

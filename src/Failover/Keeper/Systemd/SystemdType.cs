@@ -79,7 +79,7 @@ internal sealed class SystemdType(KeeperServices services) : IResourceType
         return _dropIns.UpdateAsync(units);
     }
 
-    /// <summary>The gates stay, because the other nodes go on running the units.</summary>
+    /// <summary>Keeps the gates, because other nodes may still run the units.</summary>
     public Task RestoreHostAsync()
     {
         services.UnitPermits.SetExceptions(allowed: [], denied: []);

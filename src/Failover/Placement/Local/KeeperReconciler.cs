@@ -5,7 +5,7 @@ internal sealed class KeeperReconciler(LocalContext context, KeeperTracker keepe
 {
     private readonly HashSet<ulong> _refusedStartNumbers = [];
     private readonly SortedSet<string> _unmanagedToStop = new(StringComparer.Ordinal);
-    private HashSet<string> _surplus = [];   // A stop that fails is not repeated, and the status goes on reporting the copy.
+    private HashSet<string> _surplus = [];   // Surplus copies whose stop was requested. A failed stop is not retried.
     private bool _isLeaseExpired;
     private bool _awaitsLease;
 

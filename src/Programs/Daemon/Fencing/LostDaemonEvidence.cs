@@ -3,7 +3,7 @@ using Membership.Links;
 
 namespace Membership.Daemon.Fencing;
 
-/// <summary>What this node knows at one moment about the daemon with which a node was last a member.</summary>
+/// <summary>The latest signs of life of a lost node's daemon, for the incarnation that was last a member.</summary>
 /// <param name="HeardAt">When the last authenticated datagram of that daemon arrived.</param>
 /// <param name="Tripwire">The connection to the node's listener, or null.</param>
 internal readonly record struct LostDaemonEvidence(Instant HeardAt, TripwireState? Tripwire)
