@@ -41,6 +41,7 @@ namespace Membership.KeeperContract;
 [JsonDerivedType(typeof(CheckInstall), "check-install")]
 [JsonDerivedType(typeof(InstallKeys), "install-keys")]
 [JsonDerivedType(typeof(Install), "install")]
+[JsonDerivedType(typeof(RestrictConfiguration), "restrict-configuration")]
 public abstract partial record KeeperCommand
 {
     private KeeperCommand()
@@ -426,12 +427,14 @@ public abstract partial record KeeperCommand
     /// </param>
     public sealed record Install(
         string ConfigurationFile, string Version, byte[] Content, IReadOnlyDictionary<string, byte[]> Secrets,
-        IReadOnlyList<string> KeyFiles, long Until) : KeeperCommand
-    {
-        /// <summary>The configuration file holds a password, so users other than its owner and group must not read it.</summary>
-        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
-        public bool IsPrivate { get; init; }
-    }
+        IReadOnlyList<string> KeyFiles, long Until) : KeeperCommand;
+
+    /// <summary>
+    /// Takes away the permissions that other users have on a configuration file, managed or not. Needs no <see cref="Hello"/>, and is
+    /// answered by <see cref="KeeperEvent.InstallResult"/>.
+    /// </summary>
+    /// <param name="ConfigurationFile">The absolute path of the configuration file.</param>
+    public sealed record RestrictConfiguration(string ConfigurationFile) : KeeperCommand;
 
     /// <summary>Durably replaces the cluster's key file on a managed node. The keeper responds with an install result.</summary>
     /// <param name="ConfigurationFile">The absolute path of the configuration file.</param>

@@ -276,11 +276,6 @@ public sealed record ProblemKind(string Name, IReadOnlyList<ProblemSeverity> Lev
         + "nodes is not used.",
         "Correct the device's address or plug.");
 
-    public static readonly ProblemKind FenceSecretExposed = Define("fence-secret", [Warning],
-        "the secret of a fence device of {0} is exposed",
-        "A fence device's secret is in a configuration file that other users can read.",
-        "Move the secret to [`secret_files`](../guide/fencing.md#secrets).");
-
     public static readonly ProblemKind FenceAfter = Define("fence-after", [Note],
         "Only some fencing levels of a node have `after: off`, but the setting applies to all of them.",
         "Set it on every level or on none.");

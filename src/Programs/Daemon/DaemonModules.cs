@@ -108,6 +108,8 @@ internal sealed class DaemonModules
             CreateReconfigurationModule(reload),
             .. CreateDistributionModules(reload, store, edits, keys),
             committedFiles,
+            new ConfigurationFileGuard(
+                Driver.Files.Directory.ConfigurationFile, CreateConfigurationInstaller().RestrictAsync, Logger, TimeProvider.System),
             new AdminApi(
                 RingHost, CurrentConfiguration, records, node.QuorumFormatter, Driver, reload, stopGuards,
                 () => records.Resources.Current?.State,

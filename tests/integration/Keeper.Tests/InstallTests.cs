@@ -33,7 +33,7 @@ public sealed class InstallTests : IDisposable
         await using var daemon = await keeper.ConnectDaemonAsync();
         await using var installer = new FakeDaemonConnection(await KeeperConnection.ConnectAsync(keeper.Directory, default));
         var content = new string('>', KeeperDirectory.InstallBytesMax - Password.Length);
-        File.SetUnixFileMode(PathOf(Yaml), OwnerOnly | UnixFileMode.GroupRead);
+        File.SetUnixFileMode(PathOf(Yaml), OwnerOnly | UnixFileMode.GroupRead | UnixFileMode.OtherRead);
 
         await installer.Connection.SendAsync(CreateCommand(1, content), default);
 
@@ -46,6 +46,23 @@ public sealed class InstallTests : IDisposable
         await daemon.WaitForEventAsync<KeeperEvent.Pong>();
         await keeper.WaitForLogAsync("installed version 1");
         Assert.DoesNotContain(Password, keeper.Log, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    [Trait("Depth", "daemons")]
+    public async Task File_of_a_node_that_is_not_managed_is_closed_to_other_users_and_a_failure_is_reported()
+    {
+        await using var keeper = await KeeperHarness.StartAsync();
+        await using var installer = new FakeDaemonConnection(await KeeperConnection.ConnectAsync(keeper.Directory, default));
+        File.Delete(PathOf("managed"));
+        File.SetUnixFileMode(PathOf(Yaml), OwnerOnly | UnixFileMode.GroupRead | UnixFileMode.OtherRead);
+
+        await installer.Connection.SendAsync(new KeeperCommand.RestrictConfiguration(PathOf(Yaml)), default);
+        await installer.WaitForEventAsync<KeeperEvent.InstallResult>(static result => result.Error is null);
+        await installer.Connection.SendAsync(new KeeperCommand.RestrictConfiguration("/proc/self/status"), default);
+
+        await installer.WaitForEventAsync<KeeperEvent.InstallResult>(static result => result.Error is not null);
+        Assert.Equal(OwnerOnly | UnixFileMode.GroupRead, File.GetUnixFileMode(PathOf(Yaml)));
     }
 
     [Fact]

@@ -39,7 +39,7 @@ public static class ConfigurationCheck
             return result;
         var agents = await FenceAgentMetadataQuery.QueryAsync(configuration, FenceAgentMetadataQuery.Timeout);
         result = ConfigurationReader.Read(file, content, self, agents);
-        var isError = FenceConfigurationReview.Review(configuration, agents, FenceConfigurationReview.IsReadableByOthers(file))
+        var isError = FenceConfigurationReview.Review(configuration, agents)
             .ToLookup(static finding => finding.Risk == FenceRisk.FalseOff, finding => finding.ToConfigurationError(file));
         return new ConfigurationResult(
             isError.Contains(true) ? null : result.Configuration,

@@ -18,9 +18,6 @@ public enum FenceRisk
     /// <summary>The same device is configured for another node.</summary>
     Shared,
 
-    /// <summary>A secret is in a configuration file that other users can read.</summary>
-    ExposedSecret,
-
     /// <summary>The device's <c>after</c> setting is overridden by that of another device.</summary>
     After,
 }
@@ -41,9 +38,8 @@ public static class FenceConfigurationReview
     /// <summary>Returns the findings for all fence devices. Has no side effects.</summary>
     /// <param name="configuration">The configuration that defines the devices.</param>
     /// <param name="agents">The metadata query results by agent. An agent without an entry has not responded yet.</param>
-    /// <param name="isFileExposed">True if users other than its owner can read the configuration file.</param>
     public static IEnumerable<FenceFinding> Review(
-        ClusterConfiguration configuration, IReadOnlyDictionary<string, FenceAgentQueryResult> agents, bool isFileExposed)
+        ClusterConfiguration configuration, IReadOnlyDictionary<string, FenceAgentQueryResult> agents)
     {
         var isTwoNodeWithoutWitness = configuration.Quorum is { Mode: QuorumMode.TwoNode, Witness: null };
         foreach (var node in configuration.Nodes)
@@ -54,26 +50,12 @@ public static class FenceConfigurationReview
                     && CheckTimeout(node, level, device, answer.Metadata, isTwoNodeWithoutWitness) is { } timeout)
                     yield return timeout;
                 foreach (var finding in CheckFalseOffParameters(node, device)) yield return finding;
-                if (isFileExposed && CheckExposedSecrets(node, device) is { } secrets) yield return secrets;
             }
             if (PowerOutlets.FindUnconfirmedFallback(node) is { } fallback) yield return fallback;
             if (CheckAfterFencingSetting(node) is { } after) yield return after;
         }
         foreach (var (node, device, others) in SharedFenceDevices.Find(configuration.Nodes))
             yield return CreateSharedDeviceFinding(node, device, others);
-    }
-
-    /// <summary>Returns true if users other than its owner can read the file, and false if they cannot or the mode is unknown.</summary>
-    public static bool IsReadableByOthers(string file)
-    {
-        try
-        {
-            return (File.GetUnixFileMode(file) & (UnixFileMode.GroupRead | UnixFileMode.OtherRead)) != 0;
-        }
-        catch (Exception unreadable) when (unreadable is IOException or UnauthorizedAccessException)
-        {
-            return false;   // an unreadable configuration file is reported separately
-        }
     }
 
     /// <summary>Returns the remedy text that recommends a value for <c>off_within</c>.</summary>
@@ -108,16 +90,6 @@ public static class FenceConfigurationReview
         select new FenceFinding(
             FenceRisk.FalseOff, node, device, $"has the parameter {name}, which makes the agent report \"off\" {when}",
             "Delete the parameter. Until then, it is omitted from status queries.");
-
-    private static FenceFinding? CheckExposedSecrets(NodeConfiguration node, FenceDevice device)
-    {
-        string[] names = [.. device.Parameters.Keys.Where(FenceAgents.IsSecretParameter).Select(static name => Printable.Escape(name))];
-        return names.Length == 0 ? null : new FenceFinding(
-            FenceRisk.ExposedSecret, node, device,
-            $"has the secret {NameListFormatter.Join(names)} in a configuration file that other users can read",
-            "Put each secret in its own file with mode 0600 and refer to it: "
-            + $"secret_files: {{ {string.Join(", ", names.Select(static name => $"{name}: FILE"))} }}.");
-    }
 
     private static FenceFinding? CheckAfterFencingSetting(NodeConfiguration node) =>
         node.StaysOffAfterFencing

@@ -40,7 +40,7 @@ internal static class ConfigurationInstallation
         List<FileReplacement> files =
         [
             .. command.Secrets.Select(static secret => new FileReplacement(secret.Key, secret.Value)),
-            new(name, command.Content, KeepsPermissions: true, command.IsPrivate),
+            new(name, command.Content, KeepsPermissions: true),
             new(ManagedDirectory.InstalledVersionName, Encoding.UTF8.GetBytes(version.Format())),
         ];
         if (aside is not null) files.Insert(0, aside);
@@ -57,8 +57,11 @@ internal static class ConfigurationInstallation
         using var directory = Open(command.ConfigurationFile, command.Content.Length, out var name);
         RequirePlainName(command.Name);
         if (command.Name == name) throw ReservedNameError(name);
-        directory.Replace([new FileReplacement(command.Name, command.Content, KeepsPermissions: true, IsPrivate: true)], null);
+        directory.Replace([new FileReplacement(command.Name, command.Content, KeepsPermissions: true)], null);
     }
+
+    /// <summary>Needs no marker, because it only takes permissions away.</summary>
+    public static void Restrict(KeeperCommand.RestrictConfiguration command) => PrivateFile.Restrict(command.ConfigurationFile);
 
     private static void RequireInTime(long until)
     {

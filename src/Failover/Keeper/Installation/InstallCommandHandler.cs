@@ -20,6 +20,9 @@ internal sealed class InstallCommandHandler(KeeperLog log, TimeProvider time)
     public Task HandleAsync(KeeperCommand.InstallKeys keys, ChannelWriter<KeeperEvent> events) =>
         RunAsync(() => ConfigurationInstallation.ReplaceKeys(keys), events);
 
+    public Task HandleAsync(KeeperCommand.RestrictConfiguration restrict, ChannelWriter<KeeperEvent> events) =>
+        RunAsync(() => ConfigurationInstallation.Restrict(restrict), events);
+
     private async Task RunAsync(Action work, ChannelWriter<KeeperEvent> events)
     {
         try

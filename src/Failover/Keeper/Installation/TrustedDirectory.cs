@@ -5,15 +5,10 @@ using Microsoft.Win32.SafeHandles;
 namespace Membership.Keeper.Installation;
 
 /// <summary>The new content of one file.</summary>
-/// <param name="KeepsPermissions">The file keeps its present owner, group and mode. Otherwise it is the keeper's, with mode 0600.</param>
-/// <param name="IsPrivate">Other users lose the permissions that they had.</param>
-internal sealed record FileReplacement(string Name, byte[] Content, bool KeepsPermissions = false, bool IsPrivate = false)
-{
-    private const UnixFileMode Others = UnixFileMode.OtherRead | UnixFileMode.OtherWrite | UnixFileMode.OtherExecute;
-
-    /// <summary>The permissions that the new file does not inherit.</summary>
-    public UnixFileMode DroppedMode => UnixFileMode.SetUser | UnixFileMode.SetGroup | (IsPrivate ? Others : UnixFileMode.None);
-}
+/// <param name="KeepsPermissions">
+/// The file keeps its present owner and group, and their permissions. Otherwise it is the keeper's, with mode 0600.
+/// </param>
+internal sealed record FileReplacement(string Name, byte[] Content, bool KeepsPermissions = false);
 
 /// <summary>A configuration directory that only root or the keeper's user can change, and in which one of them put the marker.</summary>
 /// <remarks>
@@ -26,6 +21,9 @@ internal sealed class TrustedDirectory : IDisposable
 
     private const int ReadBytesMax = 16 << 20;
     private const int WriteAccess = 2;   // W_OK
+
+    /// <summary>The permissions that a new file never inherits.</summary>
+    private const UnixFileMode DroppedMode = UnixFileMode.SetUser | UnixFileMode.SetGroup | PrivateFile.OthersAccess;
 
     /// <summary>The number of files for which <see cref="RequireRoom"/> allows an inode and a partly used block.</summary>
     private const ulong SpareFiles = 16;
@@ -156,7 +154,7 @@ internal sealed class TrustedDirectory : IDisposable
         afterOperation?.Invoke();
         // An unprivileged keeper may be unable to set the group. The mode then stays 0600, so that no other group gains access.
         if (file.KeepsPermissions && present is not null && FileCalls.TryCopyOwnership(DescriptorOf(present), descriptor))
-            File.SetUnixFileMode(handle, File.GetUnixFileMode(present) & ~file.DroppedMode);
+            File.SetUnixFileMode(handle, File.GetUnixFileMode(present) & ~DroppedMode);
         if (!FileCalls.TryWrite(descriptor, file.Content) || FileCalls.Sync(descriptor) != 0)
             throw CreateError(Libc.Errno, "write", PathOf(file.Name));
         afterOperation?.Invoke();

@@ -35,7 +35,7 @@ internal static class BackupCommand
             var checkpoints = parse.GetValue(withoutCheckpoints) ? [] : await ReadCheckpointsAsync(context, cancellationToken);
             var manifest = new BackupManifest(
                 BackupManifest.CurrentFormat, VersionCommand.CurrentVersion, configuration.ClusterName, host.Time.GetUtcNow(),
-                state.Managed, Private: !File.Exists(state.File) || !File.GetUnixFileMode(state.File).HasFlag(UnixFileMode.OtherRead));
+                state.Managed);
             var keys = await client.ReadKeysAsync(cancellationToken);
             BackupArchive.Write(file, new ClusterBackup(manifest, files, keys, checkpoints));
             context.WriteResult(

@@ -7,10 +7,12 @@ namespace Membership.Cli.Backup;
 /// <param name="Format">Increases when a reader of the previous format could no longer restore the archive correctly.</param>
 /// <param name="Release">The version of the mbr that wrote the archive.</param>
 /// <param name="Managed">Whether the restored nodes are managed.</param>
-/// <param name="Private">Whether other users must not read the configuration, which may contain passwords.</param>
-internal sealed record BackupManifest(int Format, string Release, string Cluster, DateTimeOffset Created, bool Managed, bool Private)
+internal sealed record BackupManifest(int Format, string Release, string Cluster, DateTimeOffset Created, bool Managed)
 {
     public const int CurrentFormat = 1;
+
+    /// <summary>Format 1 requires this field. It is only written: a restored configuration is always closed to other users.</summary>
+    public bool Private { get; } = true;
 }
 
 /// <summary>A checkpoint in a backup.</summary>

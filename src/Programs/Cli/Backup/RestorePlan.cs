@@ -70,7 +70,7 @@ internal sealed class RestorePlan
         var file = _files.ConfigurationFile;
         if (File.Exists(file) && Differs(file, _backup.Files.File))
             DurableFile.Write($"{file}.old", DurableFile.Read(file), NewFile.SecretMode);
-        DurableFile.Write(file, _backup.Files.File, _backup.Manifest.Private ? NewFile.SecretMode : NewFile.PublicMode);
+        DurableFile.Write(file, _backup.Files.File, NewFile.SecretMode);
     }
 
     private static bool Differs(string file, byte[] content) => !DurableFile.Read(file).SequenceEqual(content);

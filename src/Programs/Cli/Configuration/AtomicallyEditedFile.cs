@@ -87,7 +87,7 @@ internal sealed class AtomicallyEditedFile
         }
     }
 
-    // The temporary file has mode 0600 until it is given the owner and mode of the file that it replaces.
+    // The temporary file has mode 0600 until it is given the owner, the group and their permissions of the file that it replaces.
     private void PrepareReplacement(FileStream stream)
     {
         var file = stream.Name;
@@ -95,7 +95,7 @@ internal sealed class AtomicallyEditedFile
         if (owner != temporaryOwner && FileCalls.ChangeOwner(file, owner.User, owner.Group) != 0)
             throw new UnauthorizedAccessException(
                 $"it is owned by user {owner.User} and group {owner.Group}, and only root can preserve that ownership");
-        File.SetUnixFileMode(stream.SafeFileHandle, File.GetUnixFileMode(_resolvedPath));
+        File.SetUnixFileMode(stream.SafeFileHandle, File.GetUnixFileMode(_resolvedPath) & ~PrivateFile.OthersAccess);
         stream.Flush(flushToDisk: true);   // keeps the time between the comparison and the rename short
         if (!ReadBytes(_resolvedPath).AsSpan().SequenceEqual(_bytes))
             throw new CliException(ErrorCatalogue.FileChangedConcurrently, ("file", _name));

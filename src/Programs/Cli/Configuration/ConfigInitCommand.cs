@@ -81,7 +81,7 @@ internal static class ConfigInitCommand
         NewFile.Write(key, KeyGenerateCommand.Render(KeyFileEntry.Generate(1), []), NewFile.SecretMode);
         foreach (var (file, password) in passwords)
             NewFile.Write(file, password + "\n", NewFile.SecretMode);
-        NewFile.Write(configuration, text, NewFile.PublicMode);
+        NewFile.Write(configuration, text, NewFile.SecretMode);
         return (configuration, key);
     }
 

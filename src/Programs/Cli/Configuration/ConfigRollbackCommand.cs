@@ -146,8 +146,6 @@ internal static class ConfigRollbackCommand
         if (present.AsSpan().SequenceEqual(content)) return;
         if (state.Edited && present.Length > 0)
             DurableFile.Write(InstalledVersion.NameCopy(state.File, present), present, NewFile.SecretMode);
-        var text = DurableFile.Decode(content);
-        var isPrivate = present.Length == 0 || SecretRedactor.RedactFile(text) != text;
-        DurableFile.Write(state.File, content, isPrivate ? NewFile.SecretMode : File.GetUnixFileMode(state.File));
+        DurableFile.Write(state.File, content, NewFile.SecretMode);
     }
 }

@@ -77,6 +77,6 @@ internal static class ClusterInitCommand
             Path.Combine(setup.Files.Location, $"{cluster}.key"),
             Encoding.UTF8.GetBytes(KeyGenerateCommand.Render(KeyFileEntry.Generate(1), [])));
         ManageCommands.WriteMarker(setup.Files, null);
-        DurableFile.Write(file, text, NewFile.PublicMode);
+        DurableFile.Write(file, text, NewFile.SecretMode);
     }
 }

@@ -41,9 +41,12 @@ internal sealed record JoinReply(
 /// <param name="Version">The desired version, to which the configuration and the secrets belong.</param>
 /// <param name="Digest">The digest of that version's bundle.</param>
 /// <param name="Keys">The content of the cluster's key file.</param>
-/// <param name="IsPrivate">Whether other users cannot read the configuration, which may contain passwords.</param>
 internal sealed record NodeFiles(
-    ulong Version, string Digest, byte[] Configuration, IReadOnlyDictionary<string, byte[]> Secrets, byte[] Keys, bool IsPrivate);
+    ulong Version, string Digest, byte[] Configuration, IReadOnlyDictionary<string, byte[]> Secrets, byte[] Keys)
+{
+    /// <summary>Only written. A host with release 0.3.0 requires it, and then closes the configuration to other users too.</summary>
+    public bool IsPrivate { get; } = true;
+}
 
 /// <summary>The data from which a witness writes its files. All of it is public.</summary>
 /// <param name="Listen">The address on which the witness must listen.</param>

@@ -38,7 +38,7 @@ internal sealed class JoiningNode(CommandContext context, HostSetup setup, strin
         var isChanged = setup.IsConfigured && !DurableFile.Read(_file).SequenceEqual(files.Configuration);
         ManageCommands.WriteMarker(
             setup.Files, new InstalledVersion(files.Version, files.Digest, InstalledVersion.DigestOf(files.Configuration)));
-        DurableFile.Write(_file, files.Configuration, files.IsPrivate ? NewFile.SecretMode : NewFile.PublicMode);
+        DurableFile.Write(_file, files.Configuration, NewFile.SecretMode);
         await setup.StartNodeAsync(name, restart: isChanged, cancellationToken);
     }
 

@@ -77,8 +77,7 @@ internal sealed class NodeAdmission
         return new JoinReply(Node: new NodeFiles(
             present.State.Desired.Version, present.State.Desired.Digest, bundle.File.ToByteArray(),
             bundle.Secrets.ToDictionary(static secret => secret.Key, static secret => secret.Value.ToByteArray()),
-            await _cluster.ReadKeysAsync(cancellationToken),
-            !File.GetUnixFileMode(present.File.Location).HasFlag(UnixFileMode.OtherRead)));
+            await _cluster.ReadKeysAsync(cancellationToken)));
     }
 
     private ClusterFile? AddNode(SettledCluster present, JoinRequest request)

@@ -268,6 +268,13 @@ internal static partial class Log
         + "Check for high load, swapping or an attached debugger")]
     public static partial void RingThreadUnresponsive(ILogger logger, long ageMs);
 
+    [LoggerMessage(EventId = 6007, Level = LogLevel.Information, Message = "other users could read {File}; their permissions were removed")]
+    public static partial void ConfigurationRestricted(ILogger logger, string file);
+
+    [LoggerMessage(EventId = 6008, Level = LogLevel.Warning, Message =
+        "other users can read {File}, and the daemon cannot change its mode ({Why}). Run chmod o= on it, unless it holds no password")]
+    public static partial void ConfigurationExposed(ILogger logger, string file, string why);
+
     [LoggerMessage(EventId = 6090, Level = LogLevel.Information, Message = "{Process} has exited, so state {State} no longer waits for it")]
     public static partial void ReplicaExited(ILogger logger, string process, string state);
 }

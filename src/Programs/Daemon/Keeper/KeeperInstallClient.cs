@@ -1,6 +1,5 @@
 using System.Net.Sockets;
 using System.Text;
-using Membership.Configuration;
 using Membership.KeeperContract;
 using Membership.Settings;
 
@@ -43,16 +42,33 @@ internal sealed class KeeperInstallClient(
         CancellationToken cancellationToken)
     {
         if (KeeperDirectory.CheckInstallSize(file.Length + secrets.Values.Sum(static each => each.LongLength)) is { } error) return error;
-        var text = Encoding.UTF8.GetString(file.Span);
         var install =
             new KeeperCommand.Install(directory.ConfigurationFile, version.Format(), file.ToArray(), secrets, getKeyFiles(), Until);
-        return await RequestAsync(install with { IsPrivate = SecretRedactor.RedactFile(text) != text }, InstallTimeout, cancellationToken);
+        return await RequestAsync(install, InstallTimeout, cancellationToken);
     }
 
     public Task<string?> InstallKeysAsync(ManagedDirectory directory, string name, string content, CancellationToken cancellationToken) =>
         RequestAsync(
             new KeeperCommand.InstallKeys(directory.ConfigurationFile, name, Encoding.UTF8.GetBytes(content), Until), InstallTimeout,
             cancellationToken);
+
+    /// <summary>Has a running keeper close the configuration file to other users. Starts no keeper. Returns null or an error.</summary>
+    public async Task<string?> RestrictAsync(string configurationFile, CancellationToken cancellationToken)
+    {
+        const string silence = "no keeper responds";
+        if (!File.Exists(KeeperDirectory.GetSocketPath(keeperDirectory))) return silence;
+        using var timer = new CancellationTokenSource(CheckTimeout, time);
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, timer.Token);
+        try
+        {
+            var response = await TryExchangeAsync([new KeeperCommand.RestrictConfiguration(configurationFile)], limit.Token);
+            return response is KeeperEvent.InstallResult result ? result.Error : response?.DescribeAsError() ?? silence;
+        }
+        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
+        {
+            return silence;
+        }
+    }
 
     private async Task<string?> RequestAsync(KeeperCommand command, TimeSpan timeout, CancellationToken cancellationToken) =>
         await ExchangeAsync([command], timeout, cancellationToken) switch

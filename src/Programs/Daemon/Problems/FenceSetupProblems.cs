@@ -36,8 +36,7 @@ internal static class FenceSetupProblems
     /// first node.
     /// </summary>
     private static IEnumerable<Problem> DetectUnsafeSettings(ProblemFacts facts) =>
-        from finding in FenceConfigurationReview.Review(
-            facts.Configuration, facts.Host.FenceAgentMetadata, facts.Host.IsConfigReadableByOthers)
+        from finding in FenceConfigurationReview.Review(facts.Configuration, facts.Host.FenceAgentMetadata)
         group finding.Node.Name by (finding.Risk, finding.Text, finding.Remedy) into same
         let nodes = same.Distinct().ToList()
         let owner = nodes.Count == 1 ? nodes[0] : $"each of {NameListFormatter.Join(nodes)}"
@@ -51,7 +50,6 @@ internal static class FenceSetupProblems
         FenceRisk.Timeout => ProblemKind.FenceTimeout,
         FenceRisk.FalseOff or FenceRisk.SeparateOutlets => ProblemKind.FenceUnsafe,
         FenceRisk.Shared => ProblemKind.FenceDeviceShared,
-        FenceRisk.ExposedSecret => ProblemKind.FenceSecretExposed,
         FenceRisk.After => ProblemKind.FenceAfter,
         _ => throw new UnreachableException($"unknown fence risk: {risk}"),
     };

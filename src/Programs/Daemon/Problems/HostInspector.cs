@@ -45,7 +45,6 @@ internal sealed class HostInspector(string file, string stateDirectory, TimeProv
         {
             return new HostFacts(stateDirectory, GetWitnessCertificateTimeLeft(activeConfiguration))
             {
-                IsConfigReadableByOthers = FenceConfigurationReview.IsReadableByOthers(file),
                 FenceAgentMetadata = _agents.GetResults(activeConfiguration),
                 Hazards = _hazards.GetResults(activeConfiguration),
             };

@@ -122,9 +122,6 @@ internal sealed record KeeperFacts(bool IsResponding, string? Version)
 /// </param>
 internal sealed record HostFacts(string StateDirectory, TimeSpan? WitnessCertificateLeft)
 {
-    /// <summary>Users other than its owner may read the configuration file.</summary>
-    public bool IsConfigReadableByOthers { get; init; }
-
     /// <summary>The metadata query results of the configured fence agents that have responded, by agent name.</summary>
     public IReadOnlyDictionary<string, FenceAgentQueryResult> FenceAgentMetadata { get; init; } =
         new Dictionary<string, FenceAgentQueryResult>();

@@ -20,7 +20,7 @@ public sealed class RestoreTests : IDisposable
         """;
 
     private static readonly ClusterBackup Sample = new(
-        new BackupManifest(1, "0.2.0", "web", MbrSetup.CreateStoppedClock().GetUtcNow(), Managed: true, Private: false),
+        new BackupManifest(1, "0.2.0", "web", MbrSetup.CreateStoppedClock().GetUtcNow(), Managed: true),
         new BundleContent(Encoding.UTF8.GetBytes(Text), new Dictionary<string, byte[]> { ["job.secret"] = [1, 2] }),
         Encoding.UTF8.GetBytes(KeyFileEntry.Generate(1).Render(isActive: true)), [new SavedCheckpoint("cursor", [0, 255], 1UL << 60)]);
 
@@ -38,7 +38,7 @@ public sealed class RestoreTests : IDisposable
         Assert.Equal(Text, await File.ReadAllTextAsync(_scratch["etc/membership.yaml"]));
         Assert.Equal(Sample.Manifest.Created, new ManagedDirectory(_scratch["etc/membership.yaml"]).ReadBackupDate());
         Assert.All(
-            ["etc/job.secret", "etc/web.key", "state/checkpoints.restored"],
+            ["etc/job.secret", "etc/membership.yaml", "etc/web.key", "state/checkpoints.restored"],
             (string file) => Assert.Equal(NewFile.SecretMode, File.GetUnixFileMode(_scratch[file])));
         Assert.Equal(Sample.EncodeCheckpoints(), await File.ReadAllBytesAsync(_scratch["state/checkpoints.restored"]));
     }

@@ -200,7 +200,7 @@ public sealed class InvitationTests : IAsyncLifetime, IDisposable
         {
             JoinStep.Prepare => new JoinReply(Node: new NodeFiles(
                 7, new string('d', 64), Encoding.UTF8.GetBytes(Configuration), new Dictionary<string, byte[]> { [_secretName] = secret },
-                secret, IsPrivate: true)),
+                secret)),
             JoinStep.Complete => new JoinReply(Result: new JoinedHost("web", request.Name, [], [])),
             _ => throw SetupReports.Fail("unknown step", "repeat"),
         });

@@ -180,20 +180,14 @@ public sealed partial class FenceReviewTests : IDisposable
     [InlineData("community")]
     [InlineData("snmp-priv-passwd")]
     [InlineData("secret-key")]
-    public async Task An_inline_secret_is_masked_and_reported_while_others_can_read_the_file(string name)
+    public async Task An_inline_secret_is_masked(string name)
     {
         var device = $"{{ {WriteAgent($"{name}=")}, {name}: hunter2 }}";
 
-        var (code, lines, problems) = await ReviewAsync(1, device);
-
-        Assert.Equal(0, code);
-        Assert.Contains($"secret_files: {{ {name}: FILE }}", Assert.Single(lines), StringComparison.Ordinal);
-        Assert.Equal("fence-secret:n1", Assert.Single(problems).Id);
-        Assert.DoesNotContain(
-            "hunter2", $"{lines[0]}{problems[0]}{EffectiveConfiguration.Format(LoadConfiguration())}", StringComparison.Ordinal);
-        Assert.Equal([name], GetKeeperDevice(0).SecretParameters);
-        File.SetUnixFileMode(YamlFile, OwnerOnly);
         await AssertNoFindingsAsync(1, device);
+
+        Assert.DoesNotContain("hunter2", EffectiveConfiguration.Format(LoadConfiguration()), StringComparison.Ordinal);
+        Assert.Equal([name], GetKeeperDevice(0).SecretParameters);
     }
 
     [Theory]
@@ -244,16 +238,12 @@ public sealed partial class FenceReviewTests : IDisposable
         return $"agent: {path}, cuts: power";
     }
 
-    /// <summary>
-    /// Writes the configuration file, which is world-readable when newly created. In a device, @ is replaced by the node's id.
-    /// </summary>
+    /// <summary>Writes the configuration file. In a device, @ is replaced by the node's id.</summary>
     private void WriteConfiguration(IEnumerable<string> fences, string extraYaml = "")
     {
         var nodes = fences.Select(static (fence, i) =>
             $"  - {{ name: n@, id: @, links: [\"127.0.0.@:5405\"], fence: {fence} }}\n".Replace("@", $"{i + 1}", StringComparison.Ordinal));
-        var isNew = !File.Exists(YamlFile);
         File.WriteAllText(YamlFile, $"cluster: web\nkey_file: web.key\nnodes:\n{string.Concat(nodes)}{extraYaml}");
-        if (isNew) File.SetUnixFileMode(YamlFile, OwnerOnly | UnixFileMode.OtherRead);
     }
 
     /// <summary>
@@ -282,11 +272,7 @@ public sealed partial class FenceReviewTests : IDisposable
         {
             Quorum = new ProblemFactsBuilder(3).Quorum with { ProtocolVersion = version },
             Configuration = LoadConfiguration(),
-            Host = HostFacts.Healthy with
-            {
-                FenceAgentMetadata = agents,
-                IsConfigReadableByOthers = FenceConfigurationReview.IsReadableByOthers(YamlFile),
-            },
+            Host = HostFacts.Healthy with { FenceAgentMetadata = agents },
         })];
 
     /// <summary>Reads the configuration file as the daemon does at startup or on reload.</summary>
