@@ -51,7 +51,7 @@ public enum PageDetailLevel
     Names,
 
     /// <summary>
-    /// The cluster overview also shows reason texts. Some quote a program's last output line, which may contain a secret.
+    /// The cluster overview also shows reason texts. They are those that the role <c>read</c> sees.
     /// </summary>
     Reasons,
 }

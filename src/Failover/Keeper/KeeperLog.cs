@@ -1,5 +1,6 @@
 using System.Threading.Channels;
 using Membership.KeeperContract;
+using Membership.Text;
 
 namespace Membership.Keeper;
 
@@ -43,7 +44,7 @@ internal sealed class KeeperLog
             {
                 try
                 {
-                    target.WriteLine(SingleLineText.Sanitize(line.ReplaceLineEndings(" "), LineLengthMax));
+                    target.WriteLine(SingleLineText.Sanitize(ConfidentialText.Reveal(line).ReplaceLineEndings(" "), LineLengthMax));
                 }
                 catch (IOException)
                 {

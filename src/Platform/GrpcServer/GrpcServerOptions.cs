@@ -32,6 +32,12 @@ public sealed record GrpcServerOptions
     public Action<ServerCallContext, object>? RequestRead { get; set; }
 
     /// <summary>
+    /// Called with each reply of a unary or server-streaming call, and with the <see cref="RpcException"/> that ends any call. Returns the
+    /// object of the same type that is sent instead.
+    /// </summary>
+    public Func<ServerCallContext, object, object>? FilterReply { get; set; }
+
+    /// <summary>
     /// Called with the final status of each call that reached <see cref="Authorize"/>, including rejected calls. Must not throw or block.
     /// </summary>
     public Action<ServerCallContext, Status>? Ended { get; set; }

@@ -33,9 +33,13 @@ try
 catch (DaemonStartException startError)
 {
     Console.Error.WriteLine(startError.Message);
-    // `systemctl status` shows this text in its first lines, even when the log is not available.
+    // `systemctl status` shows this text in its first lines, even when the log is not available. It shows it to every user, so an
+    // error in a line of the configuration, which may quote that line, is reduced to its location.
+    var cause = startError.Message.Split('\n')[0];
+    if (cause.Split(": ")[0] is var location && location.Split(':') is [_, .., [>= '1' and <= '9', ..], [>= '0' and <= '9', ..]])
+        cause = $"the configuration has an error at {location}";
     SystemdNotifier.FromEnvironment(static (_, why) => Console.Error.WriteLine($"cannot notify the service manager: {why}"))
-        .NotifyStatus($"failed to start: {startError.Message.Split('\n')[0]}");
+        .NotifyStatus($"failed to start: {cause}");
     return startError.ExitCode;
 }
 catch (Exception exception)

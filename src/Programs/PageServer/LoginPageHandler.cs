@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Net;
 using System.Text.RegularExpressions;
 using Membership.Client;
@@ -19,7 +20,8 @@ internal sealed partial class LoginPageHandler(MembershipClient own, PageApi api
     private static readonly TimeSpan ReportWait = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
 
-    private readonly SharedSnapshot _snapshot = new();
+    /// <summary>One for each role, because what the daemon shows depends on the role.</summary>
+    private readonly ConcurrentDictionary<Role, SharedSnapshot> _snapshots = [];
 
     public async Task HandleAsync(HttpContext context)
     {
@@ -82,7 +84,8 @@ internal sealed partial class LoginPageHandler(MembershipClient own, PageApi api
                 await context.SendLineAsync("You have logged out.");
                 break;
             default:
-                await api.HandleAsync(context, new DaemonPageSource(new PageDaemonSet([daemon]), _snapshot));
+                var shared = login.AwaitsMembers ? null : _snapshots.GetOrAdd(login.Session.Role, static _ => new SharedSnapshot());
+                await api.HandleAsync(context, new DaemonPageSource(new PageDaemonSet([daemon]), shared));
                 break;
         }
     }

@@ -4,7 +4,7 @@ namespace Membership.Web;
 
 /// <summary>Removes details that unauthenticated readers may see only if <c>api.page_shows</c> is set to <c>reasons</c>.</summary>
 /// <remarks>
-/// Problem and event texts can quote program output, fence device addresses and the configuration file. Only the kinds in the allow lists
+/// Problem and event texts can quote the keeper's reasons, fence device addresses and the configuration. Only the kinds in the allow lists
 /// keep their text, so a new kind, or one that only a newer node knows, is redacted by default. Add a kind only if none of its texts quotes
 /// such data.
 /// </remarks>

@@ -7,7 +7,7 @@ namespace Membership.Web;
 
 /// <summary>Serializes the API's messages for the web page.</summary>
 /// <param name="showsReasons">
-/// True to include addresses, and messages that may quote program output and fence devices. Otherwise <see cref="Redaction"/> applies.
+/// True to include addresses, and messages that give reasons or name fence devices. Otherwise <see cref="Redaction"/> applies.
 /// </param>
 public sealed class WebPageJsonSerializer(bool showsReasons)
 {

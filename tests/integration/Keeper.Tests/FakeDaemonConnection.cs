@@ -1,5 +1,9 @@
+using System.Text;
+using System.Text.Encodings.Web;
+using System.Text.Json;
 using Membership.KeeperContract;
 using Membership.Namespaces;
+using Membership.Text;
 
 namespace Membership.Keeper.Tests;
 
@@ -7,8 +11,10 @@ namespace Membership.Keeper.Tests;
 internal sealed class FakeDaemonConnection : IAsyncDisposable
 {
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
+    private static readonly JsonSerializerOptions Unescaped = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     private readonly List<KeeperEvent> _events = [];
+    private readonly StringBuilder _markedEvents = new();
     private readonly Task _reading;
 
     public FakeDaemonConnection(KeeperConnection connection)
@@ -22,6 +28,16 @@ internal sealed class FakeDaemonConnection : IAsyncDisposable
     /// <summary>Whether the keeper has closed the connection.</summary>
     public bool IsDisconnected => _reading.IsCompleted;
 
+    /// <summary>All events as JSON, with the marks around their confidential text.</summary>
+    public string MarkedEvents
+    {
+        get
+        {
+            lock (_events) return _markedEvents.ToString();
+        }
+    }
+
+    /// <summary>The events with their texts as an operator sees them.</summary>
     public IReadOnlyList<KeeperEvent> Events
     {
         get
@@ -33,7 +49,7 @@ internal sealed class FakeDaemonConnection : IAsyncDisposable
     /// <summary>Starts a shell script as a resource of type <c>process</c>.</summary>
     public Task StartShellProcessAsync(string name, ulong hold, string script, string extraSettings = "", int stopTimeoutMs = 10_000) =>
         StartResourceAsync(
-            name, hold, $$"""{"command":["/bin/sh","-c",{{System.Text.Json.JsonSerializer.Serialize(script)}}]{{extraSettings}}}""",
+            name, hold, $$"""{"command":["/bin/sh","-c",{{JsonSerializer.Serialize(script)}}]{{extraSettings}}}""",
             stopTimeoutMs);
 
     public async Task StartResourceAsync(string name, ulong hold, string settings, int stopTimeoutMs = 10_000, string type = "process") =>
@@ -124,7 +140,14 @@ internal sealed class FakeDaemonConnection : IAsyncDisposable
     {
         await foreach (var keeperEvent in Connection.ReadAsync(CancellationToken.None))
         {
-            lock (_events) _events.Add(keeperEvent);
+            var line = JsonElement.Parse(KeeperJson.SerializeLine(keeperEvent));
+            var marked = JsonSerializer.Serialize(line, Unescaped);
+            Assert.True(KeeperJson.TryRead(Encoding.UTF8.GetBytes(ConfidentialText.Reveal(marked)), out KeeperEvent? revealed, out _));
+            lock (_events)
+            {
+                _events.Add(marked.Contains(ConfidentialText.Begin, StringComparison.Ordinal) ? revealed : keeperEvent);
+                _markedEvents.AppendLine(marked);
+            }
         }
     }
 }

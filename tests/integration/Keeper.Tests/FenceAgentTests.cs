@@ -33,7 +33,7 @@ public class FenceAgentTests
 
         Assert.Contains("community=it's-private", await File.ReadAllLinesAsync($"{keeper.Directory}/input"));
         Assert.EndsWith(
-            "printed: hexadecimal_kg=(secret) username=ha community=(secret) action=status -c '(secret)' -X '(secret)' ?c=(secret)",
+            "printed: hexadecimal_kg=(hidden) username=ha community=(hidden) action=status -c '(hidden)' -X '(hidden)' ?c=(hidden)",
             result.Reason, StringComparison.Ordinal);
         Assert.DoesNotContain("private", keeper.Log, StringComparison.Ordinal);
     }

@@ -383,7 +383,7 @@ public class FencingTests
         Assert.True(processDetails.Count > 2);
         Assert.All(processDetails, text => Assert.DoesNotContain(Secret, text, StringComparison.Ordinal));
         Assert.Equal(PowerStatus.Off, off.State);
-        Assert.Contains("printed: password=\"(secret)\"", echoed.Reason, StringComparison.Ordinal);
+        Assert.Contains("printed: password=\"(hidden)\"", echoed.Reason, StringComparison.Ordinal);
         Assert.DoesNotContain(Secret, keeper.Log, StringComparison.Ordinal);
         Assert.Equal([file], await FindFilesContainingAsync(keeper, Secret));
     }

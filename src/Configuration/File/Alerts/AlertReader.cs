@@ -30,8 +30,9 @@ internal sealed partial class AlertReader(string directory)
             var (target, user) = (ReadTarget(map), ReadUser(map));
             var events = ReadEvents(map, target is AlertTarget.Webhook { Format: AlertFormat.Alertmanager or AlertFormat.PagerDuty });
             var (timeout, retryFor) = (map.ReadDuration("timeout"), map.ReadDuration("retry_for"));
+            var includesOutput = map.ReadFlag("include_output");
             if (target is null) continue;
-            receivers.Add(new AlertReceiver(name, target, events, timeout, retryFor) { User = user });
+            receivers.Add(new AlertReceiver(name, target, events, timeout, retryFor) { User = user, IncludesOutput = includesOutput });
         }
 
         if (items.Count > AlertReceiver.CountMax)

@@ -83,6 +83,9 @@ public sealed record AlertReceiver(string Name, AlertTarget Target, IReadOnlyLis
     /// <summary>The account that runs the program, or null for the keeper's.</summary>
     public string? User { get; init; }
 
+    /// <summary>Whether the receiver gets the texts that only operators may see.</summary>
+    public bool IncludesOutput { get; init; }
+
     /// <summary>The format of a webhook. Other receivers have no choice.</summary>
     public AlertFormat Format => (Target as AlertTarget.Webhook)?.Format ?? AlertFormat.Json;
 
@@ -112,5 +115,5 @@ public sealed record AlertReceiver(string Name, AlertTarget Target, IReadOnlyLis
 
     private string Describe(string target) =>
         $"{Name} {target}{(User is null ? "" : $" user {User}")} events {string.Join(',', Events)} timeout {Units.Format(Timeout)} "
-        + $"retry_for {Units.Format(RetryFor)}";
+        + $"retry_for {Units.Format(RetryFor)}{(IncludesOutput ? " include_output" : "")}";
 }

@@ -63,6 +63,11 @@ internal static class AlertKeys
             DefaultText = "all",
             RangeText = "a list of kinds",
         },
+        new("include_output", Flag)
+        {
+            Meaning = "Lets the `detail` of an event quote the output of programs, which may contain passwords.",
+            Default = false,
+        },
         new("timeout", Duration(FromSeconds(1), AlertReceiver.TimeoutMax))
         {
             Meaning = "The time limit for one delivery. A program that exceeds it is killed.",

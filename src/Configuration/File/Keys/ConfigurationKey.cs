@@ -64,8 +64,11 @@ internal sealed record ConfigurationKey(string Name, ValueShape Shape)
     /// <summary>Describes for the manual how a change is applied, where the scope alone does not.</summary>
     public string? ScopeText { get; init; }
 
-    /// <summary>Operators put passwords into this value, so <see cref="SecretRedactor"/> examines it before it is shown.</summary>
+    /// <summary>Operators put passwords into this value. Only they see it, after <see cref="SecretRedactor"/> has examined it.</summary>
     public bool MayHoldSecrets { get; init; }
+
+    /// <summary>This value, or one that is nested in it, may hold secrets.</summary>
+    public bool IsConfidential => MayHoldSecrets || Shape.FindSection()?.Keys.Any(static key => key.IsConfidential) == true;
 
     /// <summary>
     /// Returns the value for <c>--effective</c>: a string, boolean, integer, duration, enum member or list of commands. With null, the

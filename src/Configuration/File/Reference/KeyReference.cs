@@ -14,7 +14,7 @@ public sealed record KeyGroup(string Title, string Summary, IReadOnlyList<KeyRow
 /// <summary>Describes the table of keys in words, for the reference page and for <c>membership.yaml(5)</c>.</summary>
 public static partial class KeyReference
 {
-    private const string SecretsNote = " Passwords in it are hidden in output.";
+    private const string SecretsNote = " Only operators see it.";
 
     /// <summary>Lists all keys except those of a resource, each map followed by its own keys.</summary>
     public static IEnumerable<KeyRow> ListClusterKeys() => ListRows(ConfigurationKeys.Root.Keys, "", new(KeyScope.Reload, null));

@@ -14,6 +14,20 @@ public static class ConfigurationDifferences
     public static string Format(Proto.ConfigurationDifference difference) =>
         $"{difference.What}: {difference.Running} -> {difference.File}";
 
+    /// <summary>Returns a copy whose values are <see cref="ConfidentialText"/>, unless the setting is known to hold no command.</summary>
+    public static Proto.ConfigurationDifference Mark(Proto.ConfigurationDifference difference)
+    {
+        return difference.What.Split('.') is ["timing", ..] or ["quorum", not "witness"] or ["nodes", _, .., "id" or "links" or "votes"]
+            ? difference
+            : new(difference) { Running = MarkValue(difference.Running), File = MarkValue(difference.File) };
+
+        static string MarkValue(string value) => value == "none" ? value : ConfidentialText.Mark(value);
+    }
+
+    /// <summary>Formats differences as one line, in which the values are marked as by <see cref="Mark"/>.</summary>
+    public static string FormatMarked(IEnumerable<Proto.ConfigurationDifference> differences) =>
+        string.Join("; ", differences.Select(Mark).Select(Format));
+
     /// <summary>
     /// Lists all differences in a fixed order. A change to a node's addresses requires a restart of that node, which keeps the addresses
     /// that it started with.

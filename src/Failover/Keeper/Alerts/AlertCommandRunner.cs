@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using System.Text;
 using System.Threading.Channels;
-using Membership.Keeper.Fencing;
+using Membership.Keeper.Output;
 using Membership.Keeper.Processes;
 using Membership.KeeperContract;
 using Membership.Linux;
@@ -57,7 +57,8 @@ internal sealed class AlertCommandRunner(string directory, ChildProcesses childr
         if (status is { IsSuccess: true }) return null;
         if (status is null) _killed[alert.Name] = started;
         var outcome = status?.ToString() ?? $"did not finish within {timeout.TotalSeconds} s and was killed";
-        var lastLine = SecretFile.Hide(text.TrimEnd().Split('\n')[^1].Trim(), string.Join(' ', alert.Command));
+        var scanner = new SecretScanner(RunSecrets.Read(string.Join(' ', alert.Command)));
+        var lastLine = scanner.HideInOutput(text).TrimEnd().Split('\n')[^1].Trim();
         return lastLine.Length == 0 ? $"{program} {outcome}" : $"{program} {outcome}; last output: {ProgramOutput.Quote(lastLine)}";
     }
 

@@ -1,4 +1,3 @@
-using Membership.Keeper.Fencing;
 using Membership.Keeper.Resources;
 using Membership.KeeperContract;
 
@@ -55,8 +54,7 @@ internal sealed class CopyStatusPublisher(string name, RunContext run, Action no
         {
             var isWorking = observation.Activity is CopyState.Following or CopyState.Copying;
             var detail = observation.Detail.Length > 0 || isWorking ? observation.Detail : LastError;
-            if (detail.Length > 0) detail = SecretFile.Hide(detail, run.Record.Settings);
-            var next = _current with { Data = observation with { Detail = detail } };
+            var next = _current with { Data = observation with { Detail = run.HideSecrets(detail) } };
             var isFigureDue = run.Time.GetElapsedTime(_publishedAt) >= FigureInterval;
             if (_published is { } last && (isFigureDue ? AreEqual(last, next) : AreEqual(WithoutFigures(last), WithoutFigures(next))))
                 return;

@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
+using Membership.Keeper.Output;
 using Membership.Keeper.Processes;
-using Membership.KeeperContract;
 
 namespace Membership.Keeper.Fencing;
 
@@ -18,11 +18,10 @@ internal sealed partial record FenceAgentOutput(bool ReportsPowerOn, bool Report
     public static FenceAgentOutput Parse(string text, IEnumerable<string> secrets)
     {
         var states = StatusLine().Matches(text).Select(static line => line.Groups["state"].Value.ToUpperInvariant()).ToHashSet();
-        var last = PythonWarning().Replace(new SecretMask(secrets).Apply(text), "")
+        var last = PythonWarning().Replace(new SecretScanner(secrets).HideInOutput(text), "")
             .Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
             .LastOrDefault(static line => !line.Contains(UsageHint, StringComparison.Ordinal), "");
-        return new FenceAgentOutput(
-            states.Contains("ON"), states.Contains("OFF"), SingleLineText.Sanitize(last, SingleLineText.QuotedOutputLengthMax));
+        return new FenceAgentOutput(states.Contains("ON"), states.Contains("OFF"), ProgramOutput.Quote(last));
     }
 
     [GeneratedRegex(@"(?im)^[^\S\n]*Status:\s*(?<state>ON|OFF)[^\S\n]*$", RegexOptions.CultureInvariant)]

@@ -41,13 +41,6 @@ internal static class SecretFile
     /// <exception cref="ResourceException">A file cannot be used.</exception>
     public static string Expand(string text) => SecretReferences.Expand(text, Read);
 
-    /// <summary>Hides the passwords that a resource's settings contain or refer to, and those that can be recognized as such.</summary>
-    public static string Hide(string message, string settings)
-    {
-        message = ReadUsable(SecretReferences.ListFiles(settings)).Concat(RepeatedSecrets.List(settings)).Aggregate(message, HideSecret);
-        return PrintedSecrets.List(message).OrderByDescending(static secret => secret.Length).Aggregate(message, HideSecret);
-    }
-
     /// <summary>Returns the secrets in those files that can be used.</summary>
     public static List<string> ReadUsable(IEnumerable<string> files)
     {
@@ -65,17 +58,6 @@ internal static class SecretFile
         }
 
         return secrets;
-    }
-
-    /// <summary>Also hides the beginning of the secret at the end of a quoted line that was shortened.</summary>
-    private static string HideSecret(string message, string secret)
-    {
-        const string ellipsis = "...";
-        message = message.Replace(secret, InlineSecrets.Placeholder, StringComparison.Ordinal);
-        if (!message.Contains(ellipsis, StringComparison.Ordinal)) return message;
-        for (var length = Math.Min(secret.Length, message.Length); length >= RepeatedSecrets.LengthMin; length--)
-            message = message.Replace(secret[..length] + ellipsis, InlineSecrets.Placeholder + ellipsis, StringComparison.Ordinal);
-        return message;
     }
 
     private static int Read(SafeFileHandle file, byte[] bytes, string path)

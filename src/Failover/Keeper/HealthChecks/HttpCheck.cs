@@ -2,6 +2,7 @@ using System.Net.Sockets;
 using System.Text;
 using Membership.Keeper.Fencing;
 using Membership.Settings;
+using Membership.Text;
 
 namespace Membership.Keeper.HealthChecks;
 
@@ -15,7 +16,7 @@ internal sealed class HttpCheck(Uri url, HealthSettings settings, HealthCheckTls
 {
     private readonly byte[] _expected = Encoding.UTF8.GetBytes(settings.Expect ?? "");
 
-    public string Target { get; } = $"{url.Scheme}://{url.Authority}{url.AbsolutePath}";
+    public string Target { get; } = $"{url.Scheme}://{url.Authority}{ConfidentialText.Mark(url.AbsolutePath)}";
 
     public bool HasPrerequisites => settings.CaFile is null || File.Exists(settings.CaFile);
 

@@ -1,4 +1,4 @@
-using Membership.Keeper.Fencing;
+using Membership.Keeper.Output;
 using Membership.Keeper.Processes;
 using Membership.Linux;
 
@@ -23,9 +23,10 @@ internal sealed class HookCommands(string hook, string json, ChildProcesses chil
     public Action<string> Begin(HookEvent what)
     {
         var onFailure = failures.Begin(hook, what);
+        var scanner = new SecretScanner(RunSecrets.Read(json));
         return failure =>
         {
-            var text = SecretFile.Hide(failure, json);
+            var text = scanner.HideInMessage(failure);
             log(text);
             onFailure(text);
         };

@@ -34,7 +34,7 @@ internal sealed class MountUsers(IReadOnlyList<MountEntry> mounts, DeviceNumber?
     }
 
     /// <summary>Names a process for a message.</summary>
-    public static string Describe(ProcessKey process) => $"{ProgramOutput.Quote(ProcessEntry.ReadName(process.Id))} ({process.Id})";
+    public static string Describe(ProcessKey process) => $"{ProgramOutput.Sanitize(ProcessEntry.ReadName(process.Id))} ({process.Id})";
 
     /// <summary>Lists the users among all processes of the host. May block.</summary>
     public IReadOnlyList<ProcessKey> List()

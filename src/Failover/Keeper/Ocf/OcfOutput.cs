@@ -1,3 +1,4 @@
+using Membership.Keeper.Output;
 using Membership.Keeper.Processes;
 
 namespace Membership.Keeper.Ocf;
@@ -9,9 +10,12 @@ internal sealed class OcfOutput
 
     private readonly Lock _gate = new();
     private readonly HashSet<string> _secrets = [];
-    private SecretMask _mask = new([]);
+    private volatile SecretScanner _scanner = new([]);
     private string _exitReason = "";
     private string _lastLine = "";
+
+    /// <summary>Knows every secret that the agent has had.</summary>
+    public SecretScanner Scanner => _scanner;
 
     /// <summary>The latest exit reason or else the last line, as a suffix for a message. Empty if the agent has printed nothing.</summary>
     public string Explanation
@@ -30,13 +34,8 @@ internal sealed class OcfOutput
     {
         lock (_gate)
         {
-            if (_secrets.Add(secret)) _mask = new SecretMask(_secrets);
+            if (_secrets.Add(secret)) _scanner = new SecretScanner(_secrets);
         }
-    }
-
-    public string Mask(string text)
-    {
-        lock (_gate) return _mask.Apply(text);
     }
 
     public void BeginAction()
@@ -49,7 +48,7 @@ internal sealed class OcfOutput
     {
         lock (_gate)
         {
-            line = _mask.Apply(line);
+            line = _scanner.HideInOutput(line);
             if (line.StartsWith(ExitReasonPrefix, StringComparison.Ordinal)) _exitReason = line[ExitReasonPrefix.Length..].Trim();
             else if (!string.IsNullOrWhiteSpace(line)) _lastLine = line.Trim();
             return line;

@@ -20,9 +20,12 @@ internal sealed class RunOutput(Func<List<string>> readSecrets)
     /// <summary>Returns the destination for a pipe of the run. Notes the secrets too, because their files may change later.</summary>
     public OutputTail OpenTail()
     {
-        _ = CollectSecrets();
+        _ = CreateScanner();
         return _tail;
     }
+
+    /// <summary>Returns a message about the run without any secret that the run has had.</summary>
+    public string HideSecrets(string message) => message.Length == 0 ? message : CreateScanner().HideInMessage(message);
 
     /// <summary>Excludes what later runs write to the journal.</summary>
     public void End(DateTimeOffset now)
@@ -48,7 +51,7 @@ internal sealed class RunOutput(Func<List<string>> readSecrets)
 
             // A password in a line that is still being written may not be recognizable yet.
             if (endedAt is null) text = text[..(text.LastIndexOf('\n') + 1)];
-            return new KeeperEvent.Output(OutputRedactor.GetLastLines(text, CollectSecrets()));
+            return new KeeperEvent.Output(CreateScanner().GetLastLines(text));
         }
         catch (Exception e) when (e is ResourceException or IOException or UnauthorizedAccessException)
         {
@@ -56,13 +59,13 @@ internal sealed class RunOutput(Func<List<string>> readSecrets)
         }
     }
 
-    private List<string> CollectSecrets()
+    private SecretScanner CreateScanner()
     {
         var present = readSecrets();
         lock (_gate)
         {
             _secrets.UnionWith(present);
-            return [.. _secrets];
+            return new SecretScanner(_secrets);
         }
     }
 }

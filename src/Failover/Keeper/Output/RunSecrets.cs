@@ -13,13 +13,17 @@ internal static class RunSecrets
     public static List<string> Read(ResourceDescriptor type, string settings)
     {
         var agent = type is ResourceDescriptor<OcfSettings> ? OcfSettingsRules.Parse(settings) : null;
-        List<string> files = [.. SecretReferences.ListFiles(settings), .. agent?.SecretFiles?.Values ?? []];
+        List<string> files = [.. agent?.SecretFiles?.Values ?? []];
         if (type is ResourceDescriptor<PostgresSettings>) files.Add(PostgresSettings.Parse(settings).SecretFile);
         return
         [
             .. SecretFile.ReadUsable(files),
-            .. RepeatedSecrets.List(settings),
+            .. Read(settings),
             .. agent?.Parameters?.Values.Where(static value => OcfParameters.IsSecret("", value)) ?? [],
         ];
     }
+
+    /// <summary>Returns those that settings of any type, or a command, contain or refer to.</summary>
+    public static List<string> Read(string settings) =>
+        [.. SecretFile.ReadUsable(SecretReferences.ListFiles(settings)), .. RepeatedSecrets.List(settings)];
 }

@@ -1,3 +1,5 @@
+using Membership.Keeper.Processes;
+
 namespace Membership.Keeper.Postgres;
 
 /// <summary>An error in a server's configuration files, which the running server ignores until its next reload or start.</summary>
@@ -30,7 +32,8 @@ internal sealed record ServerFiles(ServerFileError? Error, IReadOnlyList<string>
         var pending = await connection.QueryAsync([PendingQuery], cancellationToken);
         return new(
             errors.Where(row => row.Length >= 3 && !pending.Any(each => each[0] == row[0]))
-                .Select(static row => new ServerFileError($"its configuration has an error: {string.Join('|', row[2..])}", row[1] == "t"))
+                .Select(static row => new ServerFileError(
+                    $"its configuration has an error: {ProgramOutput.Quote(string.Join('|', row[2..]))}", row[1] == "t"))
                 .MaxBy(static error => error.BlocksReload),
             [.. pending.Where(each => each is [_, "t"] && errors.Any(row => row[0] == each[0])).Select(static each => each[0])]);
     }

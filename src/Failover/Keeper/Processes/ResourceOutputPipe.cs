@@ -1,4 +1,5 @@
 using Membership.Linux;
+using Membership.Text;
 
 namespace Membership.Keeper.Processes;
 
@@ -39,7 +40,7 @@ internal sealed unsafe class ResourceOutputPipe : IDisposable
         get
         {
             Drain();
-            return LastLine is { Length: > 0 } line ? $"; last output: {line}" : "";
+            return LastLine is { Length: > 0 } line ? $"; last output: {ConfidentialText.Mark(line)}" : "";
         }
     }
 

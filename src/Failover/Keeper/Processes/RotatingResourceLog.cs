@@ -47,7 +47,7 @@ internal sealed class RotatingResourceLog(string path, TimeProvider time) : IDis
         get
         {
             WriteSuppressedTail();
-            return ProgramOutput.Quote(Encoding.UTF8.GetString(_lastLine.AsSpan(0, _lastLineLength)).Trim());
+            return ProgramOutput.Sanitize(Encoding.UTF8.GetString(_lastLine.AsSpan(0, _lastLineLength)).Trim());
         }
     }
 

@@ -1,7 +1,7 @@
 using System.Threading.Channels;
-using Membership.Keeper.Fencing;
 using Membership.Keeper.HealthChecks;
 using Membership.Keeper.Mounts;
+using Membership.Keeper.Output;
 using Membership.Keeper.Resources;
 using Membership.KeeperContract;
 
@@ -26,7 +26,9 @@ internal sealed class SettingsTrials(KeeperServices services)
     {
         // A trial may block on a file system.
         var failures = await Task.WhenAll(targets.Select(target => Task.Run(async () =>
-            await TryAsync(target) is { } reason ? new FailedTrial(target.Name, SecretFile.Hide(reason, target.Settings)) : null)));
+            await TryAsync(target) is { } reason
+                ? new FailedTrial(target.Name, new SecretScanner(RunSecrets.Read(target.Settings)).HideInMessage(reason))
+                : null)));
         events.TryWrite(new KeeperEvent.Tried([.. failures.OfType<FailedTrial>()]));
 
         async Task<string?> TryAsync(KeeperCommand.AddScanTarget target)

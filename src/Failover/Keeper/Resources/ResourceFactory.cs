@@ -22,12 +22,13 @@ internal sealed class ResourceFactory(KeeperServices services, IReadOnlyList<IRe
         var type = types.FirstOrDefault(each => each.Descriptor.Name == record.Type) ?? throw new ResourceException(
             $"unknown resource type {record.Type}; this keeper supports: "
             + string.Join(", ", types.Select(static each => each.Descriptor.Name)));
+        output ??= new RunOutput(() => RunSecrets.Read(type.Descriptor, record.Settings));
         var run = new RunContext(
-            record, hold, isExclusive, getExpiryPolicy, GetMarkerVariable(record), () => OpenOutput(record, output?.OpenTail()),
-            purpose => OpenCommandOutput(record, purpose), text => services.Log.WriteLine($"{record.Name}: {text}"),
+            record, hold, isExclusive, getExpiryPolicy, GetMarkerVariable(record), () => OpenOutput(record, output.OpenTail()),
+            purpose => OpenCommandOutput(record, purpose), text => services.Log.WriteLine($"{record.Name}: {text}"), output.HideSecrets,
             id => services.Node.Cluster.Nodes.FirstOrDefault(node => node.Id == id)?.Name ?? $"{id}", services.Time);
         var resource = type.Create(run);
-        if (resource.Find<IHasJournal>() is { } journal) output?.ReadJournal = journal.ReadJournalAsync;
+        if (resource.Find<IHasJournal>() is { } journal) output.ReadJournal = journal.ReadJournalAsync;
         return AddHealthCheck(resource, record, hold);
     }
 

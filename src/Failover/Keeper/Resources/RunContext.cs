@@ -10,6 +10,7 @@ namespace Membership.Keeper.Resources;
 /// <param name="OpenOutput">Opens the pipe whose content goes to the resource's log file.</param>
 /// <param name="OpenCommandOutput">Opens a pipe for the output of a query. The argument is a word that names its purpose.</param>
 /// <param name="Log">Writes a line about this resource to the keeper's log.</param>
+/// <param name="HideSecrets">Returns a message without the secrets of this run. Reads their files.</param>
 internal sealed record RunContext(
     StoredRun Record,
     HoldFlag Hold,
@@ -19,5 +20,6 @@ internal sealed record RunContext(
     Func<ResourceOutputPipe> OpenOutput,
     Func<string, CommandOutputPipe> OpenCommandOutput,
     Action<string> Log,
+    Func<string, string> HideSecrets,
     Func<uint, string> GetNodeName,
     TimeProvider Time);

@@ -1,6 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
 using Membership.Keeper.Containers;
-using Membership.Keeper.Fencing;
 using Membership.Keeper.Mounts;
 using Membership.Keeper.Output;
 using Membership.Keeper.Processes;
@@ -320,5 +319,5 @@ internal sealed partial class RunExecutor(
 
     private void Report(RunEvent runEvent) => driver.Feed((core, now) => core.OnRunEvent(now, run, runEvent));
 
-    private string HideSecrets(string text) => SecretFile.Hide(text, _facts.Settings);
+    private string HideSecrets(string text) => Output.HideSecrets(text);
 }

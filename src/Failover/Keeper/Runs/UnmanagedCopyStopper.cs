@@ -1,5 +1,5 @@
 using System.Collections.Concurrent;
-using Membership.Keeper.Fencing;
+using Membership.Keeper.Output;
 using Membership.Keeper.Resources;
 using Membership.KeeperContract;
 
@@ -56,7 +56,7 @@ internal sealed class UnmanagedCopyStopper(ResourceFactory factory, KeeperLog lo
         catch (Exception e) when (e is ResourceException or StopException)
         {
             if (resource is not null) await resource.AbandonAsync();
-            return SecretFile.Hide(e.Message, record.Settings);
+            return new SecretScanner(RunSecrets.Read(record.Settings)).HideInMessage(e.Message);
         }
     }
 }

@@ -3,6 +3,7 @@ using Membership.Keeper.Resources;
 using Membership.Keeper.Services;
 using Membership.KeeperContract;
 using Membership.Linux;
+using Membership.Text;
 
 namespace Membership.Keeper.Systemd;
 
@@ -135,7 +136,7 @@ internal sealed class SystemdResource
         {
             null => DescribeFailedStartCommand(exitStatus),
             "" => $"it {status.Description}",
-            var message => message,
+            var message => ConfidentialText.Mark(message),
         };
     }
 

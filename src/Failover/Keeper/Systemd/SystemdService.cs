@@ -77,7 +77,7 @@ internal sealed class SystemdService(SystemdSettings settings) : IServiceCommand
             return new ServiceStatus(
                 ServiceState.Unknown,
                 $"cannot be queried: systemctl {exitStatus}; last output: "
-                + $"{text.Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries).LastOrDefault()}");
+                + ProgramOutput.Quote(text.TrimEnd().Split('\n')[^1].Trim()));
         var statuses = UnitProperties.Parse(text, 1 + PartOfUnits.Count).Select(ParseUnit).ToList();
         var own = statuses[0] with
         {

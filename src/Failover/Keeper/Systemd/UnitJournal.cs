@@ -1,6 +1,7 @@
 using System.Globalization;
 using Membership.Keeper.Processes;
 using Membership.KeeperContract;
+using Membership.Text;
 
 namespace Membership.Keeper.Systemd;
 
@@ -30,7 +31,7 @@ internal sealed class UnitJournal(
     {
         try
         {
-            return await ReadLinesAsync() is { Length: > 0 } lines ? $"; journal: {lines}" : "";
+            return await ReadLinesAsync() is { Length: > 0 } lines ? $"; journal: {ConfidentialText.Mark(lines)}" : "";
         }
         catch (Exception e) when (e is ResourceException or IOException or UnauthorizedAccessException)
         {
@@ -57,7 +58,7 @@ internal sealed class UnitJournal(
     {
         var joined = "";
         foreach (var line in text.Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
-            .TakeLast(LinesMax).Reverse().Select(ProgramOutput.Quote))
+            .TakeLast(LinesMax).Reverse().Select(ProgramOutput.Sanitize))
         {
             if (joined.Length + Separator.Length + line.Length > LengthMax) break;
             joined = joined.Length == 0 ? line : line + Separator + joined;

@@ -13,7 +13,8 @@ internal sealed class CallInterceptor(GrpcServerOptions options, ILogger<CallInt
         TRequest request, ServerCallContext context, UnaryServerMethod<TRequest, TResponse> continuation)
     {
         var call = RevocableCallContext.From(context);
-        return RunHandlerAsync(call, context, request, null, () => continuation(request, call));
+        return RunHandlerAsync(
+            call, context, request, null, async () => Filter(call, await continuation(request, call).ConfigureAwait(false)));
     }
 
     public override async Task<TResponse> ClientStreamingServerHandler<TRequest, TResponse>(
@@ -41,7 +42,10 @@ internal sealed class CallInterceptor(GrpcServerOptions options, ILogger<CallInt
     {
         var call = RevocableCallContext.From(context);
         using var replies =
-            new CancellableReplyWriter<TResponse>(responseStream, context.GetHttpContext().Response.BodyWriter, call.CancellationToken);
+            new CancellableReplyWriter<TResponse>(responseStream, context.GetHttpContext().Response.BodyWriter, call.CancellationToken)
+            {
+                Filter = reply => Filter(call, reply),
+            };
         await RunHandlerAsync(call, context, request, null, () =>
             RunStreamingHandlerAsync(call, context, () => continuation(request, replies, call))).ConfigureAwait(false);
     }
@@ -95,9 +99,12 @@ internal sealed class CallInterceptor(GrpcServerOptions options, ILogger<CallInt
             // Throw only RpcException, because the gRPC package would log any other exception as an error.
             var rpcError = ToRpcException(failure, call, requests);
             call.FinalStatus = rpcError.Status;
-            throw rpcError;
+            throw Filter(call, rpcError);
         }
     }
+
+    private T Filter<T>(ServerCallContext call, T reply)
+        where T : class => options.FilterReply is { } filter ? (T)filter(call, reply) : reply;
 
     private RpcException ToRpcException(Exception failure, RevocableCallContext call, IRequestReader? requests)
     {

@@ -14,6 +14,9 @@ internal sealed class CancellableReplyWriter<T>(IServerStreamWriter<T> inner, Pi
     private CancellationToken _registeredToken;
     private CancellationTokenRegistration _registration;
 
+    /// <summary>Returns the message that is sent instead of a given one. Null sends each as it is.</summary>
+    public Func<T, T>? Filter { get; init; }
+
     public WriteOptions? WriteOptions
     {
         get => inner.WriteOptions;
@@ -27,7 +30,7 @@ internal sealed class CancellableReplyWriter<T>(IServerStreamWriter<T> inner, Pi
         if (cancellationToken != _registeredToken) RegisterCancellation(cancellationToken);
         return cancellationToken.IsCancellationRequested
             ? Task.FromCanceled(cancellationToken)
-            : inner.WriteAsync(message, CancellationToken.None);
+            : inner.WriteAsync(Filter is null ? message : Filter(message), CancellationToken.None);
     }
 
     public void Dispose() => _registration.Dispose();

@@ -61,9 +61,9 @@ internal sealed class AccessControl
     public void LogLogin(LoginSession session, string method) => _audit.LogCall(
         new ApiCaller.Browser(session, false).Identity, RoleText.Format(session.Role), method.TrimStart('/'), "", AuditLog.SuccessOutcome);
 
-    /// <summary>Returns server options that route every call through this access check and the audit log.</summary>
+    /// <summary>Returns server options that route every call through this access check, the filter of replies and the audit log.</summary>
     public GrpcServerOptions WithAuthorization(GrpcServerOptions options) =>
-        options with { Authorize = Authorize, RequestRead = OnRequestRead, Ended = OnCallEnded };
+        options with { Authorize = Authorize, RequestRead = OnRequestRead, FilterReply = FilterReply, Ended = OnCallEnded };
 
     /// <summary>Replaces the role assignments and terminates any running call that is no longer permitted.</summary>
     public void ReplaceRoles(RoleAssignments roles)
@@ -144,6 +144,10 @@ internal sealed class AccessControl
         call.Request = request;
         call.IsDryRun = request is ReloadRequest { Apply: false } or ApplyConfigurationRequest { DryRun: true };
     }
+
+    /// <summary>The role is resolved for each reply, because a stream may outlast it.</summary>
+    private object FilterReply(ServerCallContext context, object reply) =>
+        Disclosure.Filter(reply, () => _roles.ResolveRole(Identify(context)).Role);
 
     private void OnCallEnded(ServerCallContext context, Status status)
     {

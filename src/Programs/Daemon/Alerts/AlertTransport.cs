@@ -28,6 +28,7 @@ internal sealed class AlertTransport(KeeperAlertClient keeper, TimeProvider time
     /// <param name="cancellationToken">Cancels the wait. The receiver may get the message nevertheless.</param>
     public async Task<DeliveryResult> SendAsync(AlertReceiver receiver, AlertMessage message, CancellationToken cancellationToken)
     {
+        message = message.DiscloseTo(receiver);
         var isWebhook = receiver.Target is AlertTarget.Webhook;
         using var timer = new CancellationTokenSource(isWebhook ? receiver.Timeout : receiver.Timeout + KeeperMargin, time);
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, timer.Token);

@@ -65,7 +65,7 @@ internal sealed class ConfigurationDriver
             loop.Node.OnPowerPlan(loop.Now, _state.Active.CreateFencingPlan(Facts.Self.Id), loop);
         }
 
-        loop.Node.OnFileRead(loop.Now, file?.VoterSet, problem, file?.Resources, loop, result.Origin);
+        loop.Node.OnFileRead(loop.Now, file?.VoterSet, ConfidentialText.Mark(problem), file?.Resources, loop, result.Origin);
     }
 
     /// <summary>Adopts the fence devices and watchdogs of a file ahead of its load.</summary>

@@ -70,12 +70,13 @@ internal sealed class ConfigurationProtoMapper(ConfigurationDriver driver, ViewH
             : file.File == active ? Proto.NodeFileState.InForce
             : Proto.NodeFileState.Differs;
         if (file is null) return result;
-        result.Problem = file.Problem;
+        result.Problem = ConfidentialText.Mark(file.Problem);
         if (CanonicalConfigurationParser.Parse(driver.Offered, file.File.ClusterConfigurationText, out _)
             is not { } memberConfiguration)
             return result;
         result.Digest = FormatDigest(memberConfiguration);
-        result.Differences.Add(ConfigurationDifferences.Compare(activeConfiguration, memberConfiguration));
+        result.Differences.Add(
+            ConfigurationDifferences.Compare(activeConfiguration, memberConfiguration).Select(ConfigurationDifferences.Mark));
         return result;
     }
 

@@ -19,7 +19,7 @@ internal static class ConfigurationChangeEntry
         if (all.Count == 0) return null;
         var names = all.Select(static difference => difference.What).Distinct().ToList();
         var others = names.Count - ListedNamesMax;
-        var reason = string.Join("; ", all.Select(ConfigurationDifferences.Format));
+        var reason = ConfigurationDifferences.FormatMarked(all);
         return new HistoryEntry(
             at, "files",
             $"configuration changed: {string.Join(", ", names.Take(ListedNamesMax))}{(others > 0 ? $" and {others} more" : "")}",

@@ -43,6 +43,9 @@ internal sealed record HistoryEntry(DateTimeOffset At, string Kind, string Text,
     /// <summary>The event happened at an unknown time before <see cref="At"/>, while this daemon was not in the primary view.</summary>
     public bool LearnedLate { get; init; }
 
+    /// <summary>Only in the file: the confidential pieces of the reason are marked. Without this, all of it is confidential.</summary>
+    public bool Marked { get; init; }
+
     public HistoryEvent ToProto() =>
         new()
         {

@@ -28,7 +28,8 @@ internal sealed class HistoryFile(string directory, Action onDiskError)
     {
         if (entries.Count == 0) return;
         var text = new StringBuilder();
-        foreach (var entry in entries) text.Append(JsonSerializer.Serialize(entry, HistoryEntryJson.Default.HistoryEntry)).Append('\n');
+        foreach (var entry in entries)
+            text.Append(JsonSerializer.Serialize(entry with { Marked = true }, HistoryEntryJson.Default.HistoryEntry)).Append('\n');
         var bytes = Encoding.UTF8.GetBytes(text.ToString());
         lock (_gate)
         {
@@ -82,7 +83,8 @@ internal sealed class HistoryFile(string directory, Action onDiskError)
             // The deserializer allows null items in lists, and sets an absent optional key to null instead of its default.
             var read = JsonSerializer.Deserialize(line, HistoryEntryJson.Default.HistoryEntry);
             if (read is null || read.About.Concat(read.Members ?? []).Any(static name => name is null)) return null;
-            read = read with { Reason = read.Reason ?? "", Id = read.Id ?? "" };
+            var reason = read.Reason ?? "";
+            read = read with { Reason = read.Marked ? reason : ConfidentialText.Mark(reason), Id = read.Id ?? "", Marked = false };
             return read is { State: null, Kind: HistoryEntry.ResourceKind or HistoryEntry.TransitionKind }
                 ? read with { State = FindStateInId(read.Id) }
                 : read;

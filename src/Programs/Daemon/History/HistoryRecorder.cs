@@ -45,7 +45,10 @@ internal sealed class HistoryRecorder(NodeId self, CurrentConfiguration current,
         messages.Received += (_, message) =>
         {
             if (message.PageAction is { } action)
-                Enqueue(new HistoryEntry(Now, CommandEventKind, action.Text, [.. action.About]) { Reason = action.Reason });
+                Enqueue(new HistoryEntry(Now, CommandEventKind, action.Text, [.. action.About])
+                {
+                    Reason = ConfidentialText.Mark(action.Reason),
+                });
         };
     }
 
@@ -66,7 +69,9 @@ internal sealed class HistoryRecorder(NodeId self, CurrentConfiguration current,
     {
         var text = MbrCommandFormatter.Describe(
             call, LocalNodeName, id => id <= ushort.MaxValue ? current.GetDisplayName(new NodeId((ushort)id)) : $"{id}");
-        var reason = call.Error is null ? $"caller {call.Identity}" : $"caller {call.Identity}; failed with {call.Error}";
+        var reason = call.Error is null
+            ? $"caller {call.Identity}"
+            : $"caller {call.Identity}; failed with {ConfidentialText.Mark(call.Error)}";
         string[] resource = (call.Error is null ? call.Request : null) switch
         {
             V1.ActOnResourceRequest request => [request.Name],

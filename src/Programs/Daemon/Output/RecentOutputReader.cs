@@ -1,3 +1,4 @@
+using Membership.Daemon.Access;
 using Membership.Daemon.Outlooks;
 using Membership.Daemon.Resources;
 using Membership.KeeperContract;
@@ -11,9 +12,6 @@ namespace Membership.Daemon.Output;
 /// <param name="fetch">Fetches the output of a run within a fixed time.</param>
 internal sealed class RecentOutputReader(Func<OutputSource, Task<OutputAnswer>> fetch, Func<NodeId, string> getNodeName, TimeProvider time)
 {
-    /// <summary>The role <c>read</c> is often granted to everybody, and a service's log may hold the data of its users.</summary>
-    public const Role RequiredRole = Role.Operate;
-
     /// <summary>Callers share an answer for this long, so that open web pages do not load the ring.</summary>
     public static readonly TimeSpan ReuseTime = TimeSpan.FromSeconds(1);
 
@@ -29,7 +27,9 @@ internal sealed class RecentOutputReader(Func<OutputSource, Task<OutputAnswer>> 
     public async Task<RecentOutput?> ReadAsync(ResourceSnapshot known, IReadOnlyList<ResourceStatus> named, Role role, DateTime deadline)
     {
         if (OutputSource.Choose(known, named, known.Now) is not { } source) return null;
-        var answer = role >= RequiredRole ? await FetchAsync(source, deadline) : new() { Error = "reading it needs the role operate" };
+        var answer = role >= Disclosure.RequiredRole
+            ? await FetchAsync(source, deadline)
+            : new() { Error = "reading it needs the role operate" };
         if (answer is { Lines.Count: 0, Error: "" } && !source.HasFailed) return null;
         var output = new RecentOutput { NodeName = getNodeName(source.Node), Failed = source.HasFailed };
         output.Lines.Add(answer.Lines.TakeLast(KeeperEvent.Output.LinesMax).Select(static line => SingleLineText.Sanitize(line)));

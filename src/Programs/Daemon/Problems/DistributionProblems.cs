@@ -35,7 +35,8 @@ internal static class DistributionProblems
         {
             yield return new Problem(
                 ProblemKind.ConfigurationNotInstalled, facts.NameOf(node),
-                $"{facts.NameOf(node)} cannot install version {state.Desired.Version} of the configuration: {progress.Error}",
+                $"{facts.NameOf(node)} cannot install version {state.Desired.Version} of the configuration: "
+                + ConfidentialText.Mark(progress.Error),
                 progress.Error == DistributionWorker.UnmanagedError
                     ? "Manage either all nodes or none."
                     : "Remove the cause. The node then installs the version by itself.");

@@ -126,7 +126,7 @@ internal static class HostProblems
         if (state.FileError is { } error)
         {
             var location = error.Line > 0 ? string.Create(CultureInfo.InvariantCulture, $" on line {error.Line}") : "";
-            var text = error.Path.Length > 0 ? $"{error.Path} {error.Text}" : error.Text;
+            var text = $"{error.Path} {ConfidentialText.Mark(error.Text)}".TrimStart();   // It may quote a value.
             yield return new Problem(
                 ProblemKind.ConfigurationFileError, self,
                 $"The configuration file of {self} has an error{location}, so "

@@ -318,7 +318,9 @@ internal sealed class ResourceApi(
         {
             case Proto.ServeRequest.MessageOneofCase.Ask: table.HandleRenewalRequest(client, request.Ask, time); break;
             case Proto.ServeRequest.MessageOneofCase.Started: table.HandleStarted(client, request.Started); break;
-            case Proto.ServeRequest.MessageOneofCase.Ended: table.HandleEnded(client, request.Ended, time); break;
+            case Proto.ServeRequest.MessageOneofCase.Ended:
+                table.HandleEnded(client, new(request.Ended) { Reason = ConfidentialText.Mark(request.Ended.Reason) }, time);
+                break;
             default: break;   // ignore message types from a newer client
         }
     }

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Membership.Daemon.Access;
 using Membership.Daemon.Views;
 using Membership.Grpc.Server.Services;
 using Membership.Web;
@@ -78,7 +79,7 @@ internal static class HealthChecks
     /// <summary>Evaluates all named health checks.</summary>
     /// <param name="snapshot">The telemetry snapshot, or null if the ring thread has never responded.</param>
     /// <param name="showsReasons">
-    /// True if the details may quote program output. Otherwise they are filtered through <see cref="Redaction"/>.
+    /// True if the details may give reasons, as for the role <c>read</c>. Otherwise they are filtered through <see cref="Redaction"/>.
     /// </param>
     public static IReadOnlyList<HealthCheckOutcome> EvaluateAll(TelemetrySnapshot? snapshot, bool showsReasons = false) => snapshot is null
         ? [CheckLiveness(null) with { Name = HealthNames.Ring }]
@@ -103,7 +104,8 @@ internal static class HealthChecks
         var found = snapshot.Problems
             .Where(problem => problem.HiddenMs == 0 && problem.ToldBy.Contains(self) && kinds.Any(kind => kind.Matches(problem.Id)))
             .ToList();
-        var details = found.Take(ProblemsPerDetailMax).Select(problem => (showsReasons ? problem : Redaction.Redact(problem)).Text);
+        var details = found.Take(ProblemsPerDetailMax)
+            .Select(problem => Disclosure.Withhold((showsReasons ? problem : Redaction.Redact(problem)).Text));
         return new HealthCheckOutcome(name, found.Count == 0, found.Count == 0 ? healthyText : string.Join(' ', details));
     }
 }

@@ -1,3 +1,4 @@
+using Membership.Daemon.Access;
 using Membership.Daemon.Resources;
 using Membership.Daemon.Views;
 using Membership.V1;
@@ -36,8 +37,8 @@ internal sealed class PageSnapshotSource(
         var count = getChangeCount();
         if (_cached is var (last, lastCount) && lastCount == count && last.Age < CacheMaxAge && await IsRingThreadRespondingAsync())
             return last;
-        var now = await status(CancellationToken.None);
-        var resources = resourceStates.Current is { } known ? _resources.ToProto(known) : new ResourceTable();
+        var now = Disclosure.Withhold(await status(CancellationToken.None));
+        var resources = resourceStates.Current is { } known ? Disclosure.Withhold(_resources.ToProto(known)) : new ResourceTable();
         var quorum = node.QuorumHistory.Current is { } quorumState ? node.QuorumFormatter.ToProto(quorumState) : null;
         var snapshot = new PageSnapshot(now, json.SerializeSnapshot(now, resources, quorum));
         _cached = PageSnapshot.IsStalled(now) ? null : (snapshot, count);

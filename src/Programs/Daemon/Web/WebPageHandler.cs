@@ -1,5 +1,6 @@
 using System.Net;
 using Grpc.Core;
+using Membership.Daemon.Access;
 using Membership.Daemon.History;
 using Membership.Daemon.Ring;
 using Membership.Daemon.Telemetry;
@@ -45,7 +46,8 @@ internal sealed class WebPageHandler(
             catch (RpcException error)
             {
                 throw new RefusedRequestException(
-                    error.StatusCode == StatusCode.NotFound ? HttpStatusCode.NotFound : HttpStatusCode.BadRequest, error.Status.Detail);
+                    error.StatusCode == StatusCode.NotFound ? HttpStatusCode.NotFound : HttpStatusCode.BadRequest,
+                    Disclosure.Withhold(error.Status.Detail));
             }
         });
         return true;
@@ -55,9 +57,9 @@ internal sealed class WebPageHandler(
         snapshots.GetSnapshotAsync();
 
     Task<GetHistoryResponse> IPageSource.ReadHistoryAsync(uint? node, GetHistoryRequest request, CancellationToken cancellationToken) =>
-        Task.Run(() => history.ReadEvents(request), cancellationToken);
+        Task.Run(() => Disclosure.Withhold(history.ReadEvents(request)), cancellationToken);
 
     async Task<(SimulateResponse Outcome, string Command)> IPageSource.SimulateAsync(
         uint? node, IReadOnlyList<(string Name, string Value)> query, CancellationToken cancellationToken) =>
-        (await whatIf.SimulateAsync(WhatIfQueryParser.Parse(query), cancellationToken), "");
+        (Disclosure.Withhold(await whatIf.SimulateAsync(WhatIfQueryParser.Parse(query), cancellationToken)), "");
 }

@@ -31,9 +31,8 @@ internal sealed record ProposedConfiguration(ClusterConfiguration Configuration,
         var (restarts, reloads) = Split(ConfigurationDifferences.Compare(activeConfiguration, configuration), difference =>
             difference.NeedsRestart || ConfigurationKeys.FindScope(difference.What) == KeyScope.FullRestart);
         List<string> notes = [];
-        if (reloads.Count > 0) notes.Add($"Changes for all nodes: {string.Join("; ", reloads.Select(ConfigurationDifferences.Format))}.");
-        if (restarts.Count > 0)
-            notes.Add($"Changes that need a restart: {string.Join("; ", restarts.Select(ConfigurationDifferences.Format))}.");
+        if (reloads.Count > 0) notes.Add($"Changes for all nodes: {ConfigurationDifferences.FormatMarked(reloads)}.");
+        if (restarts.Count > 0) notes.Add($"Changes that need a restart: {ConfigurationDifferences.FormatMarked(restarts)}.");
         if (QuorumImpact.WarnOfAbsentVoters(configuration, [.. activeConfiguration.Nodes.Select(static node => node.Id)], members)
             is { Length: > 0 } caution)
             notes.Add(caution);

@@ -89,7 +89,7 @@ internal static class AttributeCommands
 
     private static void RequireValidValue(ShimCaller caller, string name, string value)
     {
-        if (!TransientAttributeLimits.IsValidValue(value) || caller.Agent.Output.Mask(value) != value)
+        if (!TransientAttributeLimits.IsValidValue(value) || caller.Agent.Output.Scanner.FindsKnownSecret(value))
             throw new ShimRefusalException(
                 ShimReply.InvalidValue,
                 $"cannot set {name}: a value has at most {TransientAttributeLimits.BytesMax} bytes, and contains no quote, $, backquote, "

@@ -5,6 +5,7 @@ using System.Text;
 using Membership.Keeper.Processes;
 using Membership.KeeperContract;
 using Membership.Linux;
+using Membership.Text;
 
 namespace Membership.Keeper.Ocf.Shims;
 
@@ -142,10 +143,12 @@ internal sealed class ShimServer(OcfNodeState node, KeeperLog log)
         catch (ShimRefusalException refusal)
         {
             // The message may quote an argument.
-            var text = ProgramOutput.Quote($"{command}: {caller?.Agent.Output.Mask(refusal.Message) ?? refusal.Message}");
+            var text = ProgramOutput.Sanitize(
+                $"{command}: {caller?.Agent.Output.Scanner.HideInMessage(refusal.Message) ?? refusal.Message}");
             if (refusal.IsReported && caller is { IsProbe: false })
                 node.Warnings.Add(
-                    caller.Resource, OcfWarnings.RefusedCommand, $"a command of agent {caller.Agent.Name} was refused: {text}");
+                    caller.Resource, OcfWarnings.RefusedCommand,
+                    $"a command of agent {caller.Agent.Name} was refused: {ConfidentialText.Mark(text)}");
             return new ShimReply(refusal.ExitCode, [text]);
         }
     }

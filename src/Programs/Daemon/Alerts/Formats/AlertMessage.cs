@@ -1,5 +1,6 @@
 using System.Globalization;
 using Membership.Configuration;
+using Membership.Daemon.Access;
 using Membership.Daemon.Alerts.Incidents;
 
 namespace Membership.Daemon.Alerts.Formats;
@@ -23,6 +24,15 @@ internal sealed record AlertMessage(string Cluster, string Sender, bool IsQuorat
     public string Summary => Summarize([.. Events.Where(each => !Events.Any(other => Accompanies(each, other)))]);
 
     public string Footer => $"Sent by {Sender}. For the current state, run: mbr status";
+
+    /// <summary>Returns the message as a receiver may see it.</summary>
+    public AlertMessage DiscloseTo(AlertReceiver receiver)
+    {
+        Func<string, string> disclose = receiver.IncludesOutput ? ConfidentialText.Reveal : Disclosure.Withhold;
+        return this with { Events = [.. Events.Select(Disclose)], Open = [.. Open.Select(Disclose)] };
+
+        AlertEvent Disclose(AlertEvent alert) => alert with { Text = disclose(alert.Text), Detail = disclose(alert.Detail) };
+    }
 
     public static string FormatTime(DateTimeOffset time) =>
         time.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture);

@@ -12,6 +12,8 @@ internal sealed class ProtocolVersionCheck(params (uint Version, Func<ClusterCon
     public static ProtocolVersionCheck OfThisRelease { get; } = new(
         (ProtocolFeatures.ProtectedServices, static file =>
             file.Protection.InPair is [var name, ..] ? $"resources.{name} without exclusive: true" : null),
+        (ProtocolVersions.V8, static file =>
+            file.Alerts.FirstOrDefault(static each => each.IncludesOutput) is { } asking ? $"alerts.{asking.Name}.include_output" : null),
         (ProtocolFeatures.SafeOffWithin,
             static file => file.Fencing.IsDelayRefusedByVersion7 ? "fencing.delay below the time that fencing may take" : null),
         (ProtocolVersions.V8, static file => file.Nodes.SelectMany(static node => node.FencingLevels).SelectMany(static level => level)
