@@ -32,7 +32,8 @@ public sealed class ResourceFormTests
 
     [Fact]
     public void Settings_for_readers_hide_passwords() => Assert.Equal(
-        """⟦[/usr/bin/serve, --title, "a, b", --password, "(hidden)"]⟧""", WrittenResource.FindRedacted(File, "web")?.Settings[0].Value);
+        """⟦[/usr/bin/serve, --title, "a, b", --password, "(hidden)"]⟧""",
+            WrittenResource.FindRedacted(File, "web")?.Settings[0].Value);
 
     [Fact]
     public void Each_form_has_each_key_once_and_requires_what_the_type_requires()

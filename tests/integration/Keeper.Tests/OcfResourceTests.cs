@@ -218,6 +218,7 @@ public class OcfResourceTests
         await ocf.StartResourceAsync($$$"""{"secret_files":{"password":"{{{ocf.PathOf("secret")}}}"}}""");
 
         Assert.Contains("cannot log in with (hidden)", (await ocf.Daemon.WaitForStoppedAsync(1)).Reason, StringComparison.Ordinal);
+        Assert.Contains("⟦cannot log in with", ocf.Daemon.MarkedEvents, StringComparison.Ordinal);
         Assert.Contains("OCF_RESKEY_password=hunter2-hunter2", ocf.ReadEnvironment("start"));
         string[] texts =
         [

@@ -33,6 +33,7 @@ public class UnitJournalTests
         await daemon.WaitForRunningAsync(2);
         systemd.Systemctl("kill", "--signal=SIGKILL", "web.service");
         Assert.Equal("unit web.service is failed (signal); journal: out of memory", (await daemon.WaitForStoppedAsync(2)).Reason);
+        Assert.Contains("⟦out of memory⟧", daemon.MarkedEvents, StringComparison.Ordinal);
     }
 
     [Fact]

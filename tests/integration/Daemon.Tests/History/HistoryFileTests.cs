@@ -25,6 +25,15 @@ public sealed class HistoryFileTests : IDisposable
         Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(CurrentFile));
     }
 
+    [Fact]
+    public void Whole_reason_of_an_entry_that_was_stored_without_marks_is_confidential()
+    {
+        File.WriteAllText(
+            CurrentFile, """{"at":"2026-01-01T00:00:00+00:00","kind":"files","text":"changed","about":[],"reason":"a: -pZebra"}""" + "\n");
+
+        Assert.Equal("⟦a: -pZebra⟧", Assert.Single(Open().Read()).Reason);
+    }
+
     [Theory]
     [InlineData("resource", "web 1f Running", "running")]
     [InlineData("transition", "web 1f Starting", "starting")]

@@ -108,6 +108,7 @@ public class DockerContainerTests
 
         Assert.Equal("container web exited with code 3; last output: out of memory", (await daemon.WaitForStoppedAsync(1)).Reason);
         Assert.Equal("container short exited with code 2; last output: no such option", (await daemon.WaitForStoppedAsync(2)).Reason);
+        Assert.Contains("⟦out of memory⟧", daemon.MarkedEvents, StringComparison.Ordinal);
         Assert.Equal(["out of memory"], (await daemon.ReadOutputAsync("web", failed: true)).Lines);
     }
 

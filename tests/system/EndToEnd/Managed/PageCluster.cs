@@ -14,9 +14,9 @@ internal sealed class PageCluster : IAsyncDisposable
     private readonly HashSet<string> _fingerprints = [];
     private readonly HttpClient _http;
 
-    private PageCluster(string login, string rest)
+    private PageCluster(string login, string rest, string api)
     {
-        Cluster = new ManagedCluster($"api: {{ login: {{ listen: \"{{api}}\"{login} }} }}\n{rest}");
+        Cluster = new ManagedCluster($"api: {{ login: {{ listen: \"{{api}}\"{login} }}{api} }}\n{rest}");
         _http = new HttpClient(new HttpClientHandler
         {
             UseProxy = false,
@@ -30,9 +30,10 @@ internal sealed class PageCluster : IAsyncDisposable
 
     /// <param name="login">Further keys of <c>api.login</c>, each after a comma.</param>
     /// <param name="rest">Further sections of the file.</param>
-    public static async Task<PageCluster> StartAsync(string login, string rest = "")
+    /// <param name="api">Further keys of <c>api</c>, each after a comma.</param>
+    public static async Task<PageCluster> StartAsync(string login, string rest = "", string api = "")
     {
-        var pages = new PageCluster(login, rest);
+        var pages = new PageCluster(login, rest, api);
         try
         {
             await pages.Cluster.Daemons.StartAllAsync();

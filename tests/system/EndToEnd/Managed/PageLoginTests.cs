@@ -31,7 +31,8 @@ public sealed class PageLoginTests
             async () => (offers = string.Join(' ', await ReadOffersAsync("job"))) == "restart=job move=job/2 stop=job hold=job",
             () => offers);
         Assert.DoesNotContain(await ReadOffersAsync("each@n1"), static offer => offer.StartsWith("move", StringComparison.Ordinal));
-        var details = await pages.ExpectAsync(OK, 1, reader, "GET resource?name=job");
+        Assert.DoesNotContain("DB_PASSWORD", await pages.ExpectAsync(OK, 1, reader, "GET resource?name=job"), StringComparison.Ordinal);
+        var details = await pages.ExpectAsync(OK, 1, worker, "GET resource?name=job");
         Assert.True(details.Contains("DB_PASSWORD", StringComparison.Ordinal) && !details.Contains("s3cret", StringComparison.Ordinal), details);
 
         string[] actions =
