@@ -54,20 +54,25 @@ public sealed class PlantedSecretTests
     public async Task Only_operators_and_a_receiver_that_asks_find_the_password()
     {
         var port = FreePorts.AllocatePair();
-        await using var pages = await PageCluster.StartAsync(
-            "", api: $", roles: {{ read: [others] }}, page: \"127.0.2.0/24:{port}\", page_shows: reasons");
+        await using var pages = await PageCluster.StartAsync("", api: ", roles: { read: [others] }, page_shows: reasons");
         var (cluster, folder) = (pages.Cluster, pages.Cluster.Daemons.Folder);
+        cluster.Daemons.Kill(1);
+        cluster.Daemons.StartThrough(1, ["sh", "-c", $"exec \"$@\" --page 127.0.2.11:{port}", "sh"]);
+        await cluster.Daemons.WaitForQuorateViewAsync();
         await PlantAsync(cluster);
 
         // Root sees each cause, so there is something to find.
-        await WaitUntilAsync("mbr status shows the output of each failure", async () =>
-            (await cluster.ExecuteAsync(1, "status --json")).Text is var status
-            && Failing.Append("broken").All(name => HasCause(status, name)));
+        var status = "";
+        await Eventually.HoldsAsync("mbr status shows the output of each failure", ManagedCluster.WaitTimeout, async () =>
+        {
+            status = (await cluster.ExecuteAsync(1, "status --json")).Text;
+            return Failing.Append("broken").All(name => HasCause(status, name));
+        }, () => status);
         Assert.Contains($"no entry with -p{Trace}", (await cluster.ExecuteAsync(2, "status")).Text, StringComparison.Ordinal);
         Assert.Contains(Password, await cluster.RunAsync(2, "resource show variable"), StringComparison.Ordinal);
-        await WaitUntilAsync("both receivers have a failure", () =>
-            Task.FromResult(ReadAlerts("asking").Contains(Trace, StringComparison.Ordinal)
-                && ReadAlerts("plain").Contains("exited with code 3; last output: (hidden)", StringComparison.Ordinal)));
+        await Eventually.HoldsAsync("both receivers have a failure", ManagedCluster.WaitTimeout, () =>
+            ReadAlerts("asking").Contains(Trace, StringComparison.Ordinal)
+            && ReadAlerts("plain").Contains("exited with code 3; last output: (hidden)", StringComparison.Ordinal));
 
         var (reader, worker) = (await pages.LogInAsync(1, " --role read"), await pages.LogInAsync(1, " --role operate"));
         var shown = string.Join('\n', await CallEveryReadingMethodAsync(cluster, worker));
@@ -96,9 +101,6 @@ public sealed class PlantedSecretTests
         AssertClean(ReadAlerts("plain"));
 
         string ReadAlerts(string receiver) => Path.Combine(folder, receiver) is var file && File.Exists(file) ? File.ReadAllText(file) : "";
-
-        Task WaitUntilAsync(string what, Func<Task<bool>> condition) =>
-            Eventually.HoldsAsync(what, ManagedCluster.WaitTimeout, condition, () => cluster.Daemons.Log);
     }
 
     private static bool HasCause(string status, string subject) =>
@@ -152,8 +154,15 @@ public sealed class PlantedSecretTests
                 using var call = channel.CreateCallInvoker().AsyncServerStreamingCall(
                     new Method<byte[], byte[]>(MethodType.ServerStreaming, method.Service.FullName, method.Name, bytes, bytes), null,
                     new CallOptions(new Metadata { { LoginHeader.Name, session } }), request.ToByteArray());
-                Assert.True(await call.ResponseStream.MoveNext(CancellationToken.None), method.FullName);
-                replies.Add($"{method.FullName}: {method.OutputType.Parser.ParseFrom(call.ResponseStream.Current)}");
+                try
+                {
+                    Assert.True(await call.ResponseStream.MoveNext(CancellationToken.None), method.FullName);
+                    replies.Add($"{method.FullName}: {method.OutputType.Parser.ParseFrom(call.ResponseStream.Current)}");
+                }
+                catch (RpcException error) when (error.StatusCode == StatusCode.NotFound)
+                {
+                    replies.Add($"{method.FullName}: {error.Status.Detail}");
+                }
             }
         }
 
