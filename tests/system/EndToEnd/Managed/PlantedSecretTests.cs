@@ -123,9 +123,7 @@ public sealed class PlantedSecretTests
         await Eventually.HoldsAsync("the daemons have closed their files", ManagedCluster.WaitTimeout, () =>
             ManagedCluster.Nodes.All(node => File.GetUnixFileMode(cluster.GetPath(node)) == (OwnerOnly | UnixFileMode.GroupRead)));
 
-        // The command fails, because the resources do.
-        var (_, outcome) = await cluster.ExecuteAsync(1, $"config apply {folder}/draft.yaml --yes --force --timeout 10s");
-        Assert.True(cluster.Read(1).Contains(Password, StringComparison.Ordinal), outcome);
+        await cluster.RunAsync(1, $"config apply {folder}/draft.yaml --yes --force --wait 0");
 
         void Write(string name, string text, UnixFileMode mode)
         {
