@@ -5,6 +5,8 @@ namespace Membership.Settings;
 /// </summary>
 public static class FenceAgents
 {
+    private const string SelfFencingAdvice = "For self-fencing, configure watchdog: for the node; a pair needs a witness for that";
+
     /// <summary>The agents that cut the power, or that stop a virtual machine from outside.</summary>
     private static readonly HashSet<string> PowerAgents = new(StringComparer.Ordinal)
     {
@@ -94,8 +96,8 @@ public static class FenceAgents
         ("fence_scsi fence_mpath", "it only revokes disk access, and the node keeps running"),
         ("fence_brocade fence_cisco_mds fence_ifmib fence_sanbox2", "it only disables a switch port, and the node keeps running"),
         ("fence_ovh fence_rcd_serial", "it reboots the node and cannot confirm that the node is off"),
-        ("fence_sbd", "it uses a shared disk to ask the node to reset itself. For self-fencing, configure watchdog: for the node"),
-        ("fence_watchdog", "it only waits for the node to reset itself. For self-fencing, configure watchdog: for the node"),
+        ("fence_sbd", "it uses a shared disk to ask the node to reset itself. " + SelfFencingAdvice),
+        ("fence_watchdog", "it only waits for the node to reset itself. " + SelfFencingAdvice),
         ("fence_kdump", "it only detects that the node is writing a crash dump"),
         ("fence_heuristics_ping fence_crosslink", "it only decides whether another agent may act"),
         ("fence_compute fence_evacuate", "it only restarts virtual machines elsewhere"),

@@ -112,6 +112,7 @@ internal sealed class DaemonCommandServer(
             if (command is null) events.TryWrite(new KeeperEvent.Rejected(error));
             // Not awaited: a probe can take seconds.
             else if (command is KeeperCommand.Probe probe) probes.HandleAsync(probe, events).LogOnFailure("a probe");
+            else if (command is KeeperCommand.ProbeAs probeAs) probes.HandleAsync(probeAs, events).LogOnFailure("a probe");
             else if (command is KeeperCommand.Alert alert) alerts.HandleAsync(alert, events).LogOnFailure("an alert");
             else if (command is KeeperCommand.ReadOutput read) resources.SendOutputAsync(read, events).LogOnFailure("reading output");
             else if (command is KeeperCommand.Fence fenceCommand && resources.IsActiveDaemon(events))

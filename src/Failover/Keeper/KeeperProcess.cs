@@ -136,7 +136,7 @@ internal static class KeeperProcess
             new LockCommandServer(commands, log, time).Start();
         log.WriteLine($"listening in {options.RuntimeDirectory}");
         var server = new DaemonCommandServer(
-            listener, resources, new ProbeRunner(children, () => services.Node.Cluster.Node, time), fencing,
+            listener, resources, new ProbeRunner(children, () => services.Node.Cluster.Node, log.WriteLine, time), fencing,
             new PrerequisiteChecker(types, new StateFileCheck(options.RuntimeDirectory, resources.CanSaveState)), log,
             new AlertCommandRunner(options.RuntimeDirectory, children), new SettingsTrials(services), time);
         var serving = server.RunAsync(shutdown.Token);

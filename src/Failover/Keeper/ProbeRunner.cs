@@ -10,7 +10,8 @@ namespace Membership.Keeper;
 /// sandbox hides the host's /tmp, home directories and most of the file system.
 /// </summary>
 /// <param name="start">Starts a command, and returns its exit and the action that kills it.</param>
-internal sealed class ProbeRunner(Func<IReadOnlyList<string>, (Task<ExitStatus> Exited, Action Kill)> start, TimeProvider time)
+internal sealed class ProbeRunner(
+    Func<IReadOnlyList<string>, (Task<ExitStatus> Exited, Action Kill)> start, Action<string> log, TimeProvider time)
 {
     /// <summary>The maximum number of concurrent probes. Further probes are not run and their result is reported as unknown.</summary>
     private const int ConcurrentProbesMax = 256;
@@ -25,27 +26,46 @@ internal sealed class ProbeRunner(Func<IReadOnlyList<string>, (Task<ExitStatus> 
     private static readonly string[] ProbeEnvironment = ["PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "LC_ALL=C"];
 
     private readonly Dictionary<string, ProbeRun> _runningProbes = [];
+    private readonly Dictionary<(string? User, string? Group), ProbeAccount> _accounts = [];
     private int _activeCount;   // The number of running probes, excluding those that timed out.
 
     /// <param name="Result">Completes at the exit or at the timeout.</param>
     /// <param name="Exited">Completes at the exit, which follows a timeout with some delay.</param>
     private sealed record ProbeRun(Task<bool?> Result, Task Exited);
 
-    public ProbeRunner(ChildProcesses children, Func<string> getNodeName, TimeProvider time)
-        : this(command => Spawn(children, command, getNodeName()), time)
+    public ProbeRunner(ChildProcesses children, Func<string> getNodeName, Action<string> log, TimeProvider time)
+        : this(command => Spawn(children, command, getNodeName()), log, time)
     {
     }
 
     /// <summary>Runs a probe and sends its result when it exits or times out.</summary>
     /// <param name="from">Receives the result. The result is dropped if the channel is full or closed.</param>
     public async Task HandleAsync(KeeperCommand.Probe probe, ChannelWriter<KeeperEvent> from) =>
+        from.TryWrite(new KeeperEvent.ProbeResult(probe.Number, await RunAsync(probe.Command, probe.TimeoutMs)));
+
+    /// <summary>Runs a probe under its account. Without the account it fails, as it does without its program.</summary>
+    public async Task HandleAsync(KeeperCommand.ProbeAs probe, ChannelWriter<KeeperEvent> from)
+    {
+        var account = GetAccount(probe.User, probe.Group);
+        var isUsable = await account.IsUsableAsync();
         from.TryWrite(new KeeperEvent.ProbeResult(
-            probe.Number, await RunAsync(probe.Command, TimeSpan.FromMilliseconds(Math.Clamp(probe.TimeoutMs, 1, int.MaxValue)))));
+            probe.Number, isUsable is true ? await RunAsync(account.Wrap(probe.Command), probe.TimeoutMs) : isUsable));
+    }
+
+    private ProbeAccount GetAccount(string? user, string? group)
+    {
+        lock (_accounts)
+        {
+            if (_accounts.TryGetValue((user, group), out var account)) return account;
+            if (_accounts.Count >= ConcurrentProbesMax) _accounts.Clear();   // Drops the accounts of earlier configurations.
+            return _accounts[(user, group)] = new ProbeAccount(user, group, log);
+        }
+    }
 
     /// <summary>A result that was final before the request never answers it, or one slow run would count as two failures.</summary>
-    private async Task<bool?> RunAsync(IReadOnlyList<string> command, TimeSpan timeout)
+    private async Task<bool?> RunAsync(IReadOnlyList<string> command, long timeoutMs)
     {
-        var requestedAt = time.GetTimestamp();
+        var (requestedAt, timeout) = (time.GetTimestamp(), TimeSpan.FromMilliseconds(Math.Clamp(timeoutMs, 1, int.MaxValue)));
         for (var left = timeout; left > TimeSpan.Zero; left = timeout - time.GetElapsedTime(requestedAt))
         {
             if (JoinOrStart(command, left, out var earlierExit) is { } result) return await result;

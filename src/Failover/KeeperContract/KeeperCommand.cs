@@ -27,6 +27,7 @@ namespace Membership.KeeperContract;
 [JsonDerivedType(typeof(Ping), "ping")]
 [JsonDerivedType(typeof(Announce), "announce")]
 [JsonDerivedType(typeof(Probe), "probe")]
+[JsonDerivedType(typeof(ProbeAs), "probe-as")]
 [JsonDerivedType(typeof(Alert), "alert")]
 [JsonDerivedType(typeof(ReadOutput), "read-output")]
 [JsonDerivedType(typeof(Fence), "power")]
@@ -260,6 +261,10 @@ public abstract partial record KeeperCommand
     /// <param name="Command">The program's absolute path, followed by its arguments.</param>
     /// <param name="TimeoutMs">The time in milliseconds after which the probe is killed and counts as failed.</param>
     public sealed record Probe(ulong Number, IReadOnlyList<string> Command, long TimeoutMs) : KeeperCommand;
+
+    /// <summary>Like <see cref="Probe"/>, under an account.</summary>
+    /// <remarks>This is a message of its own, because a keeper ignores unknown properties, and would then run the probe as root.</remarks>
+    public sealed record ProbeAs(ulong Number, IReadOnlyList<string> Command, long TimeoutMs, string? User, string? Group) : KeeperCommand;
 
     /// <summary>
     /// Queries or switches another node's power through its fence devices (STONITH). The response is <see cref="KeeperEvent.FenceResult"/>.

@@ -6,14 +6,15 @@ namespace Membership.Failover;
 /// <summary>One entry of <see cref="ResourceSpec.Probes"/>: a command whose result ranks or excludes nodes.</summary>
 /// <remarks>
 /// The replicated text of a probe with default settings is its words, joined with spaces. Any other begins with its settings, as
-/// NAME=NUMBER, and has its words percent-encoded. If only some nodes run it, their ids stand between the settings and the words.
+/// NAME=NUMBER, and has its words percent-encoded. If only some nodes run it, their ids stand between the settings and the words, and so
+/// does its account. A daemon that does not know accounts takes that word for the program, so the probe fails instead of running as root.
 /// </remarks>
 public sealed record ResourceProbe(IReadOnlyList<string> Command)
 {
     /// <summary>Marks a required probe. It exceeds all configured weights.</summary>
     public const int RequiredWeight = 100_000;
 
-    private const string WeightName = "weight=", RunOnName = "run_on=", EmptyWord = "%00", PassPrefix = "passes ";
+    private const string WeightName = "weight=", RunOnName = "run_on=", AccountName = "as=", EmptyWord = "%00", PassPrefix = "passes ";
     private const int SettingCount = 6, ScoreCount = 2;
     private static readonly string RequiredPrefix = string.Create(CultureInfo.InvariantCulture, $"{WeightName}{RequiredWeight} ");
 
@@ -35,6 +36,14 @@ public sealed record ResourceProbe(IReadOnlyList<string> Command)
     /// <summary>The ids of the nodes that run the command, or null for all. On the others the probe passes.</summary>
     public IReadOnlyList<uint>? RunOn { get; init; }
 
+    /// <summary>The user that runs the command, or null for the keeper's.</summary>
+    public string? User { get; init; }
+
+    /// <summary>The primary group of the command, or null for the user's.</summary>
+    public string? Group { get; init; }
+
+    public bool HasAccount => (User ?? Group) is not null;
+
     public bool RunsOn(NodeId node) => RunOn?.Contains(node.Value) != false;
 
     public static ResourceProbe Parse(string text)
@@ -42,11 +51,16 @@ public sealed record ResourceProbe(IReadOnlyList<string> Command)
         ArgumentNullException.ThrowIfNull(text);
         var words = text.Split(' ');
         if (!HasSettings(text) || words.Length <= SettingCount) return new(words);
-        var hasNodes = words.Length > SettingCount + 1 && words[SettingCount].StartsWith(RunOnName, StringComparison.Ordinal);
-        var command = words.Skip(hasNodes ? SettingCount + 1 : SettingCount);
-        return new([.. command.Select(static word => word == EmptyWord ? "" : Uri.UnescapeDataString(word))])
+        var next = SettingCount;
+        string? TakeOptional(string name) =>
+            words.Length > next + 1 && words[next].StartsWith(name, StringComparison.Ordinal) ? words[next++][name.Length..] : null;
+
+        var (nodes, account) = (TakeOptional(RunOnName), TakeOptional(AccountName)?.Split(':'));
+        return new([.. words.Skip(next).Select(static word => word == EmptyWord ? "" : Uri.UnescapeDataString(word))])
         {
-            RunOn = hasNodes ? [.. words[SettingCount].Split(',').Select(static id => (uint)ReadNumber(id))] : null,
+            RunOn = nodes is null ? null : [.. nodes.Split(',').Select(static id => (uint)ReadNumber(id))],
+            User = account is [{ Length: > 0 } user, ..] ? user : null,
+            Group = account is [_, { Length: > 0 } group, ..] ? group : null,
             Weight = ReadNumber(words[0]),
             Tolerance = ReadNumber(words[1]),
             EveryMs = ReadNumber(words[2]),
@@ -68,7 +82,8 @@ public sealed record ResourceProbe(IReadOnlyList<string> Command)
         return string.Create(
             CultureInfo.InvariantCulture,
             $"{WeightName}{Weight} tolerance={Tolerance} every_ms={EveryMs} timeout_ms={TimeoutMs} fall={Fall} rise={Rise} ")
-            + (RunOn is null ? "" : $"{RunOnName}{string.Join(',', RunOn)} ") + string.Join(' ', words);
+            + (RunOn is null ? "" : $"{RunOnName}{string.Join(',', RunOn)} ")
+            + (HasAccount ? $"{AccountName}{User}:{Group} " : "") + string.Join(' ', words);
     }
 
     /// <summary>Returns true for the text of a probe that excludes a node while it fails there.</summary>

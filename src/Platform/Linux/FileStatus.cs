@@ -11,17 +11,21 @@ public readonly record struct FileStatus(int Mode, uint Owner, ulong Inode, Devi
     private const int CurrentDirectory = -100;
     private const int NoAutomountAndDontSync = 0x800 | 0x4000;
     private const uint TypeOwnerInodeMask = 0x1 | 0x8 | 0x100;
+    private const uint ModeGroupMask = 0x2 | 0x10;
     private const uint MountIdMask = 0x1000;
     private const int TypeBits = 0xF000;
 
     // The layout of struct statx.
     private const int StatxBytes = 256;
     private const int OwnerOffset = 20;
+    private const int GroupOffset = 24;
     private const int ModeOffset = 28;
     private const int InodeOffset = 32;
     private const int DeviceOffset = 128;
     private const int FileSystemOffset = 136;
     private const int MountIdOffset = 144;
+
+    public uint Group { get; init; }
 
     public bool IsDirectory => (Mode & TypeBits) == 0x4000;
 
@@ -38,11 +42,15 @@ public readonly record struct FileStatus(int Mode, uint Owner, ulong Inode, Devi
     public static FileStatus? Read(string path)
     {
         Span<byte> bytes = stackalloc byte[StatxBytes];
-        if (FileCalls.Statx(CurrentDirectory, path, NoAutomountAndDontSync, TypeOwnerInodeMask | MountIdMask, bytes) != 0) return null;
+        if (FileCalls.Statx(CurrentDirectory, path, NoAutomountAndDontSync, TypeOwnerInodeMask | ModeGroupMask | MountIdMask, bytes) != 0)
+            return null;
         return new FileStatus(
             MemoryMarshal.Read<ushort>(bytes[ModeOffset..]), MemoryMarshal.Read<uint>(bytes[OwnerOffset..]),
             MemoryMarshal.Read<ulong>(bytes[InodeOffset..]), MemoryMarshal.Read<DeviceNumber>(bytes[FileSystemOffset..]),
             MemoryMarshal.Read<DeviceNumber>(bytes[DeviceOffset..]),
-            (MemoryMarshal.Read<uint>(bytes) & MountIdMask) == 0 ? null : (int)MemoryMarshal.Read<ulong>(bytes[MountIdOffset..]));
+            (MemoryMarshal.Read<uint>(bytes) & MountIdMask) == 0 ? null : (int)MemoryMarshal.Read<ulong>(bytes[MountIdOffset..]))
+        {
+            Group = MemoryMarshal.Read<uint>(bytes[GroupOffset..]),
+        };
     }
 }

@@ -156,6 +156,28 @@ public sealed class HostAddressTests : IDisposable
         Assert.Contains(VirtualIp, Ip("address show m0"), StringComparison.Ordinal);
     }
 
+    [NetworkTheory]
+    [InlineData("l0:1", "l0:1")]
+    [InlineData("a-very-long-one", "l0:a-very-long-")]
+    public async Task Virtual_ip_keeps_its_label_while_the_hosts_address_goes_and_returns(string label, string expected)
+    {
+        await using var keeper = await KeeperHarness.StartAsync(_network.KeeperNamespace);
+        await using var daemon = await keeper.ConnectDaemonAsync();
+        await daemon.StartResourceAsync("web-ip", 1, $$"""{"address":"{{VirtualIp}}","label":"{{label}}"}""", type: "ip");
+        await daemon.WaitForRunningAsync(1);
+        Assert.Contains(VirtualIp, Ip($"address show label {expected}"), StringComparison.Ordinal);
+
+        Ip(RemoveOwn);
+        await WaitAsync("the virtual IP to wait", () => _network.HasAddress(WaitingVirtualIp));
+        Ip(AddOwn);
+        await WaitForOwnSourceAsync(VirtualIp);
+
+        Assert.Contains(VirtualIp, Ip($"address show label {expected}"), StringComparison.Ordinal);
+        await daemon.StopResourceAsync("web-ip", 1);
+        await daemon.WaitForStoppedAsync(1);
+        Assert.False(_network.HasAddress(VirtualIp));
+    }
+
     private static async Task RunOnceAsync(FakeDaemonConnection daemon, string address)
     {
         await daemon.StartVirtualIpAsync(1, address);

@@ -16,7 +16,7 @@ public class ProbeRunnerTests
     private int _runs;
 
     public ProbeRunnerTests() => _runner = new(
-        _ => (++_runs == 1 ? _firstExit.Task : Task.FromResult(new ExitStatus(0)), static () => { }), _time);
+        _ => (++_runs == 1 ? _firstExit.Task : Task.FromResult(new ExitStatus(0)), static () => { }), static _ => { }, _time);
 
     [Fact]
     public async Task Request_after_a_timeout_gets_a_run_of_its_own()

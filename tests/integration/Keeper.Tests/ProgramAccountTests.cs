@@ -1,3 +1,4 @@
+using Membership.KeeperContract;
 using Membership.Namespaces;
 
 namespace Membership.Keeper.Tests;
@@ -38,6 +39,47 @@ public sealed class ProgramAccountTests : IDisposable
         foreach (var (index, (_, _, expected)) in cases.Index())
             Assert.Contains(expected, (await daemon.WaitForStoppedAsync((ulong)index + 1)).Reason, StringComparison.Ordinal);
         await keeper.WaitForLogAsync($"r5: {script} exited with code 3; last output: 4001 4002");
+    }
+
+    [NetworkFact]
+    public async Task Probe_runs_under_its_account_and_fails_without_it()
+    {
+        await using var keeper = await StartKeeperAsync();
+        await using var daemon = await keeper.ConnectDaemonAsync();
+        (string? User, string? Group, string Ids, bool Passes)[] cases =
+        [
+            ("web", null, "4001 4002", true), ("web", "logs", "4001 4003", true), (null, "logs", "0 4003", true),
+            ("web", null, "0 0", false), ("wbe", null, "0 0", false),
+        ];
+
+        foreach (var (index, (user, group, ids, passes)) in cases.Index())
+        {
+            string[] command = ["/bin/sh", "-c", $"[ \"$(id -u) $(id -g)\" = '{ids}' ]"];
+            var probe = new KeeperCommand.ProbeAs((ulong)index, command, 20_000, user, group);
+            Assert.True(await daemon.Connection.SendAsync(probe, CancellationToken.None));
+            Assert.Equal(passes, (await daemon.WaitForEventAsync<KeeperEvent.ProbeResult>(each => each.Number == probe.Number)).Succeeded);
+        }
+
+        await keeper.WaitForLogAsync("a probe cannot run: user wbe does not exist on this node");
+    }
+
+    [NetworkFact]
+    public async Task Notify_command_of_a_balancer_runs_under_its_account()
+    {
+        using var network = new TwoHostNetwork();
+        network.RunProgramOnKeeperHost("sh", "-c", "echo 1 >/proc/sys/net/ipv4/ip_forward");
+        await using var keeper = await KeeperHarness.StartAsync(network.KeeperNamespace);
+        await using var daemon = await keeper.ConnectDaemonAsync();
+        const string Settings = """
+            {"address":"10.98.0.100","ports":[80],"protocol":"tcp","method":"nat","scheduler":"hash","servers":[{"address":"10.98.0.2"}],
+             "notify":{"available":["/bin/sh","-c","id -un; exit 1"],"user":"nobody"}}
+            """;
+
+        var definitions = new KeeperCommand.SetBalancers([new("lb", 1, Settings, ["10.98.0.100"], [])]);
+        Assert.True(await daemon.Connection.SendAsync(definitions, CancellationToken.None));
+        await daemon.StartResourceAsync("lb", 1, Settings, type: "balancer");
+
+        await keeper.WaitForLogAsync("last output: nobody");
     }
 
     [NetworkFact]

@@ -34,7 +34,7 @@ public static class FenceEdits
 
         var added = ToDevice(device);
         var level = joinsLastLevel ? levels.LastOrDefault()
-            : device.GetScalarText("as_fallback") == "true" ? null
+            : device.GetScalarText("as_fallback") is "true" or "True" or "TRUE" ? null
             : levels.FindLast(each => each.Exists(other => PowerOutlets.MayFeedOneSupplyEach(added, ToDevice(other))));
         if (level is null) levels.Add(level = []);
         AddToLevel(level, device, PowerOffTime.Estimate(added, metadata) ?? PowerOffTime.Typical);

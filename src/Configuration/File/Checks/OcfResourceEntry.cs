@@ -22,7 +22,7 @@ internal sealed record OcfResourceEntry(YamlMap Map, string Path, string Name, O
     }
 
     /// <summary>False if the operator has declared that the agent's own checks are wrong.</summary>
-    public bool IsValidated => Find(Map, "validate") is not YamlScalar { Text: "false" };
+    public bool IsValidated => Find(Map, "validate") is not YamlScalar { Flag: false };
 
     public bool Has(string key) => Find(Map, key) is not null;
 

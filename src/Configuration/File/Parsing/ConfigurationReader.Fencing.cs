@@ -233,10 +233,13 @@ public sealed partial class ConfigurationReader
         ];
         if (unfenced.Length == 0 || resource.Only.Count == 1) return;
         var names = Printable.Escape(FormatNodeNames(unfenced, nodes), 200);
+        var those = unfenced.Length == 1 ? "that node" : "those nodes";
         map.AddWarning(
             "exclusive",
             $"is true, but {names} {(unfenced.Length == 1 ? "has" : "have")} no fence device and no effective watchdog. "
-            + $"If such a node fails, {resource.Name} stays blocked until you run mbr node confirm-down. Configure fence: or watchdog: "
-            + $"for {(unfenced.Length == 1 ? "that node" : "those nodes")}.");
+            + $"If such a node fails, {resource.Name} stays blocked until you run mbr node confirm-down. "
+            + (IsSelfFencingEffective(nodes, quorum)
+                ? $"Configure fence: or watchdog: for {those}."
+                : $"Configure fence: for {those}, or add a witness, without which a watchdog does not work in a pair."));
     }
 }

@@ -165,7 +165,7 @@ public sealed partial class ConfigurationReader
         else if (resource.ServesBothPartitions && quorum is { Mode: not QuorumMode.TwoNode, Witness: null })
             map.AddWarning("split", "has no effect: both partitions can have quorum only in quorum.mode two-node.");
         if (quorum.Mode == QuorumMode.TwoNode && !resource.Exclusive && map.Find("split") is null
-            && map.Find("exclusive") is null or YamlScalar { Text: "false" })
+            && map.Find("exclusive") is null or YamlScalar { Flag: false })
             _errors.Add(
                 map.LocationOf("exclusive"), map.Path,
                 "is not exclusive, so in quorum.mode two-node both nodes would run it during a network partition (split brain). "

@@ -22,7 +22,12 @@ internal static class BalancerNotifyReader
         },
     ];
 
-    public static readonly KeySection ServerKeys = new("server_notify", Shared)
+    public static readonly KeySection ServerKeys = new("server_notify",
+    [
+        .. Shared,
+        SharedKeys.User with { Meaning = "The user that runs these commands.", DefaultText = "that of the balancer's `notify`" },
+        SharedKeys.Group,
+    ])
     {
         Example = """{ "server_down": ["/usr/local/bin/report"] }""",
     };
@@ -40,6 +45,8 @@ internal static class BalancerNotifyReader
             Meaning = "Runs when fewer do, and when a director starts in that state.",
             MayHoldSecrets = true,
         },
+        SharedKeys.User with { Meaning = "The user that runs the commands, with that user's supplementary groups." },
+        SharedKeys.Group,
     ])
     {
         Example = """{ "server_down": ["/usr/local/bin/report"] }""",
@@ -49,7 +56,9 @@ internal static class BalancerNotifyReader
     {
         if (owner.ReadSection("notify", $"Example: notify: {{ server_down: {Program} }}.") is not { } map) return null;
         List<string>? ReadCommand(string key) => SharedResourceKeys.ReadCommand(map, key, Program);
-        var commands = new BalancerNotifications(ReadCommand("server_up"), ReadCommand("server_down"));
+        var commands = new BalancerNotifications(
+            ReadCommand("server_up"), ReadCommand("server_down"),
+            User: SharedResourceKeys.ReadAccount(map, "user"), Group: SharedResourceKeys.ReadAccount(map, "group"));
         return isServer ? commands : commands with { Available = ReadCommand("available"), Unavailable = ReadCommand("unavailable") };
     }
 }

@@ -147,7 +147,7 @@ internal sealed class BalancerReader() : ResourceReader(Table)
     {
         map.Require("with", "Name the resource of type ip whose address is balanced, such as with: web-ip.");
         if (map.Find("copies") is not null) map.AddError("copies", "is not valid for a balancer, which follows its address. Delete it.");
-        if (map.Find("exclusive") is YamlScalar { Text: "true" })
+        if (map.Find("exclusive") is YamlScalar { Flag: true })
             map.AddError("exclusive", "is not valid for a balancer, which forwards only where its address is. Delete it.");
         var (ports, protocol, method) = (BalancerPortReader.Read(map), map.ReadWord("protocol"), map.ReadWord("method"));
         var (isTcp, isNat) = (protocol == "tcp", method == "nat");

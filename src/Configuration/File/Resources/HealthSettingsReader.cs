@@ -155,7 +155,7 @@ internal static class HealthSettingsReader
     private static int? ReadKillAfter(YamlMapBinder map, YamlMapBinder resource)
     {
         // An exclusive resource, a mount or an agent usually holds data, and an explicit stop_timeout is the operator's own estimate.
-        var keepsStopTimeout = resource.Find("stop_timeout") is not null || resource.Find("exclusive") is YamlScalar { Text: "true" }
+        var keepsStopTimeout = resource.Find("stop_timeout") is not null || resource.Find("exclusive") is YamlScalar { Flag: true }
             || ResourceDescriptor.Named(resource.ReadWord("type")).IsExclusiveByDefault;
         return map.Find("kill_after") is null && keepsStopTimeout ? null : map.ReadMilliseconds("kill_after", DefaultKillAfter);
     }

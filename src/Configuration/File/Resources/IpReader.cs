@@ -25,6 +25,12 @@ internal sealed class IpReader() : ResourceReader(Table)
             DefaultText = "selected by the route to the address",
             RangeText = "1 to 15 characters",
         },
+        new("label", AnyName)
+        {
+            Meaning = "The label of an IPv4 address, such as `eth0:1`, under which `ifconfig` lists it. A value without a colon is "
+                + "appended to the name of the interface, and the result is cut to 15 characters.",
+            RangeText = "1 to 15 characters",
+        },
         new("mac", AnyText)
         {
             Meaning = "A MAC address that moves with the virtual IP, or `virtual` to derive one.",
@@ -60,7 +66,7 @@ internal sealed class IpReader() : ResourceReader(Table)
         var startTimeout = CheckSettingsReader.ReadStartTimeoutOfHealthCheck(map);
         return SettingsJson.Write(new IpSettings(
             address, name, startTimeout, CheckSettingsReader.ReadHealth(map, startTimeout),
-            SkipsConflictCheck: !map.ReadFlag("conflict_check")));
+            SkipsConflictCheck: !map.ReadFlag("conflict_check"), Label: ReadLabel(map, address)));
     }
 
     public override string? AdviseOn(string foreignKey) =>
@@ -92,6 +98,15 @@ internal sealed class IpReader() : ResourceReader(Table)
                 $"is {text}, which is already used on line {_seenAddresses[(address, scope)]}. "
                 + "Give each resource a unique address.");
         return prefix == 0 ? address.ToString() : string.Create(CultureInfo.InvariantCulture, $"{address}/{prefix}");
+    }
+
+    private static string? ReadLabel(YamlMapBinder map, string address)
+    {
+        const string Form = "a label of up to 15 characters", Remedy = "Example: label: \"eth0:1\".";
+        if (map.ReadString("label", Form, Remedy) is not { } label) return null;
+        if (address.Contains(':', StringComparison.Ordinal)) map.AddError("label", "is valid only for an IPv4 address. Delete it.");
+        else if (!AddressLabel.IsValid(label)) map.AddError("label", $"is {Printable.Quote(label)}, but must be {Form}. {Remedy}");
+        return label;
     }
 
     /// <param name="prefix">The prefix length, or 0 if the text has none.</param>

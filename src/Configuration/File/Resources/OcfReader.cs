@@ -113,7 +113,7 @@ internal sealed class OcfReader() : ResourceReader(Table)
             TrustStop: map.ReadFlag("trust_stop")));
     }
 
-    public override bool HasRoles(YamlMapBinder map) => map.Find("roles") is YamlScalar { Text: "true" };
+    public override bool HasRoles(YamlMapBinder map) => map.Find("roles") is YamlScalar { Flag: true };
 
     private static bool ReadRoles(YamlMapBinder map)
     {

@@ -62,6 +62,12 @@ internal static class ProbeReader
             DefaultText = "all nodes",
             RangeText = "a node or a list, by name or id",
         },
+        SharedKeys.User with
+        {
+            Meaning = "The user that runs the command, with that user's supplementary groups. The probe fails on a node that lacks the "
+                + "user.",
+        },
+        SharedKeys.Group,
     ])
     {
         Example = """{ "command": ["/usr/bin/pidof", "haproxy"] }""",
@@ -112,6 +118,8 @@ internal static class ProbeReader
             Rise = (int)map.ReadNumber("rise"),
             Weight = isRequired ? ResourceProbe.RequiredWeight : (int)map.ReadNumber("weight"),
             RunOn = SharedResourceKeys.ReadRunOn(map, nodes),
+            User = SharedResourceKeys.ReadAccount(map, "user"),
+            Group = SharedResourceKeys.ReadAccount(map, "group"),
         };
     }
 }

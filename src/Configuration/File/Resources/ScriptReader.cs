@@ -52,7 +52,7 @@ internal sealed class ScriptReader() : ResourceReader(Table)
         var isMonitored = map.ReadFlag("monitor");
         if (!isMonitored && map.Find("check") is not null && map.Find("check_command") is null)
             map.AddError("check", "has no effect with monitor: false, which disables the periodic status check. Delete one of them.");
-        var confirmsStop = !isMonitored && map.Find("exclusive") is not (null or YamlScalar { Text: "false" });
+        var confirmsStop = !isMonitored && map.Find("exclusive") is not (null or YamlScalar { Flag: false });
         var checks = CheckSettingsReader.ReadForService(map);
         return SettingsJson.Write(new ScriptSettings(
             script, arguments, environment, map.ReadWord("status") == "text", isMonitored ? null : false, confirmsStop,

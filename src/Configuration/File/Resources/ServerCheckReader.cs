@@ -38,7 +38,7 @@ internal static class ServerCheckReader
         var health = kind == "command" ? HealthSettingsReader.ReadCommandCheck(map)
             : kind is "tcp" or "dns" or "smtp" ? new HealthSettings(Tcp: "")
             : ReadHttpCheck(map, kind);
-        var port = map.Find("tcp") is YamlScalar { Text: "true" } ? null : map.ReadNumberIfSet(kind == "tcp" ? "tcp" : "port");
+        var port = map.Find("tcp") is YamlScalar { Flag: true } ? null : map.ReadNumberIfSet(kind == "tcp" ? "tcp" : "port");
         return new ServerCheckSettings(
             HealthSettingsReader.AddSchedule(map, TimeSpan.MaxValue, health), BalancerReader.ReadAddress(map)?.ToString(), port,
             kind == "dns" ? ReadQuestion(map) : null, kind == "smtp" ? ReadSmtpName(map) : null);

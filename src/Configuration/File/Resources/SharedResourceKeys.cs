@@ -6,8 +6,6 @@ namespace Membership.Configuration;
 /// <summary>Parses the keys that several resource types have: commands, environment variables, accounts and interfaces.</summary>
 internal static class SharedResourceKeys
 {
-    private const int AccountLengthMax = 256;
-
     /// <summary>
     /// Parses a command given as a list of program and arguments. Returns null if the key is absent or has no usable entries.
     /// </summary>
@@ -57,9 +55,7 @@ internal static class SharedResourceKeys
     {
         var (form, remedy) = ($"the name or numeric id of a {key}", $"Example: {key}: www-data.");
         if (map.ReadString(key, form, remedy) is not { } name) return null;
-        var isName = name.Length is >= 1 and <= AccountLengthMax && name[0] != '-'
-            && name.All(static c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-' or '_' or '@' or '$' or '\\');
-        if (!isName) map.AddError(key, $"is {Printable.Quote(name)}, but must be {form}. {remedy}");
+        if (!HostAccounts.IsValidName(name)) map.AddError(key, $"is {Printable.Quote(name)}, but must be {form}. {remedy}");
         return name;
     }
 

@@ -129,7 +129,8 @@ public sealed class YamlMapBinder
     }
 
     /// <summary>Reads a key as a boolean, written as true or false.</summary>
-    public bool ReadBool(string key, bool fallback) => ReadChoice(key, fallback, ("true", true), ("false", false));
+    public bool ReadBool(string key, bool fallback) =>
+        (Find(key) as YamlScalar)?.Flag ?? ReadChoice(key, fallback, ("true", true), ("false", false));
 
     /// <summary>Reads a key as an integer within the given range.</summary>
     public long ReadNumber(string key, long min, long max, long fallback) =>

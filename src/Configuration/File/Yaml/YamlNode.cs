@@ -11,6 +11,9 @@ public abstract record YamlNode(int Line, int Column)
 public sealed record YamlScalar(string Text, bool IsQuoted, int Line, int Column) : YamlNode(Line, Column)
 {
     public override string Kind => Text.Length == 0 && !IsQuoted ? "empty" : "a single value";
+
+    /// <summary>The value as a boolean, in any of the spellings of YAML 1.2. Null for other text.</summary>
+    public bool? Flag => Text switch { "true" or "True" or "TRUE" => true, "false" or "False" or "FALSE" => false, _ => null };
 }
 
 /// <summary>A YAML sequence.</summary>

@@ -21,6 +21,9 @@ internal sealed class AddressAssignment(
     private bool _expectsHostAddress;
     private long? _absentSince;
 
+    /// <summary>See <see cref="IpSettings.Label"/>.</summary>
+    public string? Label { get; init; }
+
     public HostInterface Interface => nic;
 
     public IPAddress Address => address;
@@ -49,7 +52,7 @@ internal sealed class AddressAssignment(
     public AddressEntry PrepareAddition()
     {
         interfaces.MarkVirtual(address, InterfaceAddress.GetSubnet(address, prefixLength));
-        return new AddressEntry(nic, address, ChooseLength());
+        return new AddressEntry(nic, address, ChooseLength(), Label);
     }
 
     /// <summary>Takes the address over from a previous keeper. Returns false if it is not on the interface.</summary>
@@ -91,7 +94,9 @@ internal sealed class AddressAssignment(
         interfaces.ListHostAddresses(address).FirstOrDefault(each => each.Interface == (nic.VirtualMacParent ?? nic.Index));
 
     private int Replace(int length) =>
-        interfaces.AddAddresses([new(nic, address, length)])[0] is not (0 or Libc.Eexist) and var errno ? errno : RemoveExcept(length);
+        interfaces.AddAddresses([new(nic, address, length, Label)])[0] is not (0 or Libc.Eexist) and var errno
+            ? errno
+            : RemoveExcept(length);
 
     private int RemoveExcept(int? keptLength) => interfaces.ListEntries(nic, address)
         .Where(entry => entry.PrefixLength != keptLength)

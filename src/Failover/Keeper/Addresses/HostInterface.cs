@@ -1,6 +1,8 @@
 using System.Buffers.Binary;
 using System.Net;
 using System.Net.Sockets;
+using System.Text;
+using Membership.Settings;
 
 namespace Membership.Keeper.Addresses;
 
@@ -14,6 +16,7 @@ internal sealed record HostInterface(string Name, int Index, byte[] Mac)
     private const int DeleteAddress = 21;
     private const int ReplaceFlag = 0x100;
     private const byte WithoutDuplicateDetection = 2;
+    private const int LabelAttribute = 3;
     private const int LifetimesAttribute = 6;
     private const int PerFamilyAttribute = 26;
     private const int PromoteSecondaries = 20;
@@ -26,8 +29,8 @@ internal sealed record HostInterface(string Name, int Index, byte[] Mac)
     public int? VirtualMacParent { get; init; }
 
     /// <summary>Builds a netlink request that adds a new address to the interface.</summary>
-    public byte[] BuildAddRequest(IPAddress address, int prefixLength) =>
-        BuildAddressMessage(NewAddress, Netlink.CreateFlag | Netlink.ExclusiveFlag, address, prefixLength);
+    public byte[] BuildAddRequest(IPAddress address, int prefixLength, string? label) =>
+        BuildAddressMessage(NewAddress, Netlink.CreateFlag | Netlink.ExclusiveFlag, address, prefixLength, label);
 
     /// <summary>Builds a netlink request that gives an existing address the settings that <see cref="BuildAddRequest"/> uses.</summary>
     public byte[] BuildUpdateRequest(IPAddress address, int prefixLength) =>
@@ -55,7 +58,7 @@ internal sealed record HostInterface(string Name, int Index, byte[] Mac)
                     (int)AddressFamily.InterNetwork, Netlink.BuildAttribute(1, Netlink.BuildAttribute(PromoteSecondaries, on)))));
     }
 
-    private byte[] BuildAddressMessage(int type, int flags, IPAddress address, int prefixLength)
+    private byte[] BuildAddressMessage(int type, int flags, IPAddress address, int prefixLength, string? label = null)
     {
         var isIpv4 = address.AddressFamily is AddressFamily.InterNetwork;
         var header = new byte[8];
@@ -69,6 +72,9 @@ internal sealed record HostInterface(string Name, int Index, byte[] Mac)
                 Netlink.BuildAttribute(1, address.GetAddressBytes()), Netlink.BuildAttribute(2, address.GetAddressBytes()),
                 Netlink.BuildAttribute(RouteMetricAttribute, BitConverter.GetBytes(VirtualMacParent is null ? 0 : VirtualMacRouteMetric)),
                 .. isIpv4 ? Array.Empty<byte[]>() : [Netlink.BuildAttribute(LifetimesAttribute, lifetimes)],
+                .. label is null
+                    ? Array.Empty<byte[]>()
+                    : [Netlink.BuildAttribute(LabelAttribute, Encoding.ASCII.GetBytes($"{AddressLabel.Expand(label, Name)}\0"))],
             ]);
     }
 }

@@ -5,7 +5,7 @@ using System.Net.Sockets;
 namespace Membership.Keeper.Addresses;
 
 /// <summary>An address to add to an interface, or to remove from it.</summary>
-internal sealed record AddressEntry(HostInterface Interface, IPAddress Address, int PrefixLength);
+internal sealed record AddressEntry(HostInterface Interface, IPAddress Address, int PrefixLength, string? Label = null);
 
 /// <summary>
 /// Tracks the host's network interfaces and addresses through netlink notifications, and adds and removes addresses. One instance is shared
@@ -159,7 +159,7 @@ internal sealed class InterfaceMonitor(InterfaceMemory memory)
 
     /// <summary>Adds addresses in few system calls. Returns 0 or an errno for each.</summary>
     public List<int> AddAddresses(IReadOnlyList<AddressEntry> entries) =>
-        ChangeAddresses(entries, static each => each.Interface.BuildAddRequest(each.Address, each.PrefixLength));
+        ChangeAddresses(entries, static each => each.Interface.BuildAddRequest(each.Address, each.PrefixLength, each.Label));
 
     /// <summary>Removes addresses in few system calls. Returns 0 or an errno for each.</summary>
     public List<int> RemoveAddresses(IReadOnlyList<AddressEntry> entries) =>
@@ -167,7 +167,7 @@ internal sealed class InterfaceMonitor(InterfaceMemory memory)
 
     private List<int> ChangeAddresses(IReadOnlyList<AddressEntry> entries, Func<AddressEntry, byte[]> buildRequest)
     {
-        foreach (var (nic, address, _) in entries.DistinctBy(static each => (each.Interface.Index, each.Address.AddressFamily)))
+        foreach (var (nic, address, _, _) in entries.DistinctBy(static each => (each.Interface.Index, each.Address.AddressFamily)))
             PromoteSecondaries(nic, address);
         List<int> errnos = [];
         var requests = entries.Select(buildRequest);

@@ -25,6 +25,7 @@ internal sealed class IpResource : IResource, IHoldsAddress, ISchedulesChecks, I
     private readonly IPAddress _address;
     private int _prefixLength;         // If not configured, 0 until the interface is known.
     private readonly string? _interfaceName;
+    private readonly string? _label;
     private readonly InterfaceMonitor _interfaces;
     private readonly AddressGuardHandle _guard;
     private readonly NeighbourListenerPool _listenerPool;
@@ -54,7 +55,7 @@ internal sealed class IpResource : IResource, IHoldsAddress, ISchedulesChecks, I
     {
         (var record, _time, _run, _healthChanged) = (run.Record, run.Time, run, new AsyncSignal(run.Time));
         var settings = IpSettings.Parse(record.Settings);
-        ((_address, _prefixLength), _interfaceName) = (settings.GetAddress(), settings.Interface);
+        ((_address, _prefixLength), _interfaceName, _label) = (settings.GetAddress(), settings.Interface, settings.Label);
         (_interfaces, _listenerPool, _macDevices, var routers, var contested, _batcher, _remover) = services;
         (_mac, _guard, _hold, _log) = (IpType.FindMac(settings), guard(_address), run.Hold, run.Log);
 
@@ -123,7 +124,7 @@ internal sealed class IpResource : IResource, IHoldsAddress, ISchedulesChecks, I
         _usesMacDevice = _mac is not null;
         if (_mac is not null) nic = _macDevices.Acquire(_mac, nic);
         if (_guard.RemainingLeaseMs == 0) throw new ResourceException("the lease expired before the address could be added");
-        return new AddressAssignment(_interfaces, nic, _address, _prefixLength, _time);
+        return new AddressAssignment(_interfaces, nic, _address, _prefixLength, _time) { Label = _label };
     }
 
     private void OnAdded(AddressAssignment assignment, int errno)
@@ -145,7 +146,7 @@ internal sealed class IpResource : IResource, IHoldsAddress, ISchedulesChecks, I
             var nic = FindInterface();
             _announcer.Open(_listenerPool, nic, _mac);
             nic = (_mac is null ? null : _interfaces.FindByName(_mac.Device)) ?? nic;
-            _assignment = new AddressAssignment(_interfaces, nic, _address, _prefixLength, _time);
+            _assignment = new AddressAssignment(_interfaces, nic, _address, _prefixLength, _time) { Label = _label };
             // Do not restore a missing address. It may have been stopped and moved to another node before the state file was updated.
             var isIntact = _assignment.TryAdopt();
             _wasLeftToOperator = _hold.IsSet;

@@ -20,7 +20,11 @@ internal sealed class ServerNotifier(BalancerSettings settings, RunContext run, 
     private bool[] _wasDown = [];
     private bool? _wasAvailable;
 
-    private sealed record Notification(string Event, IReadOnlyList<string>? Command, ServerSettings? Server, bool? IsAvailable);
+    private sealed record Notification(string Event, IReadOnlyList<string>? Command, ServerSettings? Server, bool? IsAvailable)
+    {
+        /// <summary>The command is the server's own, not the balancer's.</summary>
+        public bool IsOverride { get; init; }
+    }
 
     /// <summary>Call after each load of the rules.</summary>
     public void OnLoaded(IReadOnlyList<PlannedServer> plan, IReadOnlyList<ServerCondition> conditions)
@@ -28,8 +32,8 @@ internal sealed class ServerNotifier(BalancerSettings settings, RunContext run, 
         bool[] isDown = [.. conditions.Select(static each => each.Failure is { Length: > 0 })];
         foreach (var (server, was, now) in settings.Servers.Zip(_wasDown, isDown))
         {
-            if (now && !was) Enqueue("server_down", server.Notify?.ServerDown ?? settings.Notify?.ServerDown, server);
-            else if (was && !now) Enqueue("server_up", server.Notify?.ServerUp ?? settings.Notify?.ServerUp, server);
+            if (now && !was) Enqueue("server_down", static each => each?.ServerDown, server);
+            else if (was && !now) Enqueue("server_up", static each => each?.ServerUp, server);
         }
 
         var isAvailable = plan.Any(server => server.Weight > 0 && server.Settings != settings.Fallback);
@@ -59,9 +63,11 @@ internal sealed class ServerNotifier(BalancerSettings settings, RunContext run, 
 
     public void OnStopped() => record.Delete();
 
-    private void Enqueue(string name, IReadOnlyList<string>? command, ServerSettings server)
+    private void Enqueue(string name, Func<BalancerNotifications?, IReadOnlyList<string>?> select, ServerSettings server)
     {
-        if (command is not null) Enqueue(new(name, command, server, IsAvailable: null));
+        var own = select(server.Notify);
+        if ((own ?? select(settings.Notify)) is { } command)
+            Enqueue(new(name, command, server, IsAvailable: null) { IsOverride = own is not null });
     }
 
     private void Enqueue(Notification notification)
@@ -77,9 +83,11 @@ internal sealed class ServerNotifier(BalancerSettings settings, RunContext run, 
             string> environment = new() { ["MEMBERSHIP_EVENT"] = notification.Event, ["MEMBERSHIP_ADDRESS"] = settings.Address };
         if (notification.Server is { } server)
             (environment["MEMBERSHIP_SERVER"], environment["MEMBERSHIP_PORT"]) = (server.Address, $"{server.Port ?? settings.FirstPort}");
-        var program = new CommandCheck(
-            command, new ResourceCommonSettings(null, Environment: environment), run.MarkerVariable, children,
-            () => run.OpenCommandOutput("notify"), run.Time);
+        var own = notification.IsOverride ? notification.Server?.Notify : null;
+        var common = new ResourceCommonSettings(
+            Environment: environment, User: own?.User ?? settings.Notify?.User,
+            Group: own?.Group ?? (own?.User is null ? settings.Notify?.Group : null));
+        var program = new CommandCheck(command, common, run.MarkerVariable, children, () => run.OpenCommandOutput("notify"), run.Time);
         using var timeout = new CancellationTokenSource(CommandTimeout, run.Time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
         try

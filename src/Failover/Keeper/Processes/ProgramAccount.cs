@@ -24,6 +24,15 @@ internal sealed class ProgramAccount(string? user, string? group, IReadOnlyDicti
     private volatile string _error = "";
     private volatile UserAccount? _userAccount;
 
+    /// <summary>True while a lookup has no answer, also after <see cref="FindError"/> has given up on it.</summary>
+    public bool IsLookupPending
+    {
+        get
+        {
+            lock (_gate) return _lookup is { IsAlive: true };
+        }
+    }
+
     /// <summary>Returns the command that runs the given one under this account. May block for the lookup.</summary>
     /// <exception cref="ResourceException">The account does not exist or cannot be used.</exception>
     public IReadOnlyList<string> Wrap(IReadOnlyList<string> command) =>

@@ -66,11 +66,14 @@ public sealed record PortRange(int First, int Last)
 }
 
 /// <summary>The commands that the director runs when a server or the whole service changes its state.</summary>
+/// <param name="User">The account of the commands. If it is null for a server, that of the balancer's commands applies.</param>
 public sealed record BalancerNotifications(
     IReadOnlyList<string>? ServerUp = null,
     IReadOnlyList<string>? ServerDown = null,
     IReadOnlyList<string>? Available = null,
-    IReadOnlyList<string>? Unavailable = null);
+    IReadOnlyList<string>? Unavailable = null,
+    string? User = null,
+    string? Group = null);
 
 /// <summary>One real server of a balancer.</summary>
 /// <param name="Address">The server's own address. A loopback address stands for the director.</param>

@@ -12,6 +12,7 @@ namespace Membership.ResourceTypes;
 /// <param name="Mac">The virtual MAC address, or null for the interface's own.</param>
 /// <param name="MacDevice">The name of the macvlan device that carries the virtual MAC address.</param>
 /// <param name="SkipsConflictCheck"><c>conflict_check: false</c>. Answers of other hosts for the address are ignored.</param>
+/// <param name="Label">The label of an IPv4 address, or only its part after the colon. Null for none.</param>
 public sealed record IpSettings(
     string Address,
     string? Interface = null,
@@ -19,7 +20,8 @@ public sealed record IpSettings(
     HealthSettings? Health = null,
     string? Mac = null,
     string? MacDevice = null,
-    bool SkipsConflictCheck = false)
+    bool SkipsConflictCheck = false,
+    string? Label = null)
 {
     private static readonly SettingsReader Reader = new("address");
 

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Membership.Failover;
 using Membership.KeeperContract;
 
 namespace Membership.Daemon.Keeper;
@@ -48,8 +49,8 @@ internal sealed class KeeperProbeClient(TimeProvider time) : IDisposable
         if (_pendingProbes.TryGetValue(probed.Number, out var pending)) pending.TrySetResult(probed.Succeeded);
     }
 
-    /// <summary>Runs a command and returns whether it exits with code 0 within the timeout, or null if the result is unknown.</summary>
-    public async Task<bool?> RunProbeAsync(IReadOnlyList<string> command, TimeSpan timeout, CancellationToken cancellationToken)
+    /// <summary>Runs a probe and returns whether it exits with code 0 within its timeout, or null if the result is unknown.</summary>
+    public async Task<bool?> RunProbeAsync(ResourceProbe probe, CancellationToken cancellationToken)
     {
         await _concurrencySlots.WaitAsync(cancellationToken);
         var number = Interlocked.Increment(ref _lastRequestNumber);
@@ -59,9 +60,12 @@ internal sealed class KeeperProbeClient(TimeProvider time) : IDisposable
             // The request is registered before the connection is checked, so that losing the connection always ends the wait.
             // Sending needs a timeout too, because a frozen keeper accepts nothing once its socket buffer is full.
             if (Volatile.Read(ref _sendToKeeper) is not { } send) return null;
-            var sent = send(new KeeperCommand.Probe(number, command, (long)timeout.TotalMilliseconds), cancellationToken).AsTask();
+            KeeperCommand request = probe.HasAccount
+                ? new KeeperCommand.ProbeAs(number, probe.Command, probe.TimeoutMs, probe.User, probe.Group)
+                : new KeeperCommand.Probe(number, probe.Command, probe.TimeoutMs);
+            var sent = send(request, cancellationToken).AsTask();
             return await sent.WaitAsync(ResponseMargin, time, cancellationToken)
-                ? await completion.Task.WaitAsync(timeout + ResponseMargin, time, cancellationToken)
+                ? await completion.Task.WaitAsync(TimeSpan.FromMilliseconds(probe.TimeoutMs) + ResponseMargin, time, cancellationToken)
                 : null;
         }
         catch (TimeoutException)

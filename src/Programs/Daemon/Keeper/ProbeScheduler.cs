@@ -90,9 +90,9 @@ internal sealed class ProbeScheduler(
         if (at - Now is { Ticks: > 0 } wait) await Task.Delay(wait, time, cancellationToken);
         if (!ListProbes().Contains(text)) return (null, Now);
         var probe = ResourceProbe.Parse(text);
-        var (every, timeout) = (TimeSpan.FromMilliseconds(probe.EveryMs), TimeSpan.FromMilliseconds(probe.TimeoutMs));
+        var every = TimeSpan.FromMilliseconds(probe.EveryMs);
         var nextAt = Now + (every > PeriodMin ? every : PeriodMin);
-        var fails = !probe.RunsOn(self) ? false : !await keeper.RunProbeAsync(probe.Command, timeout, cancellationToken);
+        var fails = !probe.RunsOn(self) ? false : !await keeper.RunProbeAsync(probe, cancellationToken);
 
         // A start may be waiting for the result.
         return (fails, fails is null && Now + RetryInterval < nextAt ? Now + RetryInterval : nextAt);

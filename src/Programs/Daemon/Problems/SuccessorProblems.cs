@@ -103,7 +103,9 @@ internal static class SuccessorProblems
             $"{Join(facts, nodes)} {have} no fence device and no usable watchdog. If {one} is lost, "
             + $"{NameListFormatter.Join(exclusive.ConvertAll(static spec => spec.Name), "or")} stays blocked until an operator "
             + "confirms that the node is down.",
-            "Configure `fence` or `watchdog` for each of these nodes.");
+            facts.Configuration.Quorum is { Mode: QuorumMode.TwoNode, Witness: null }
+                ? "Configure `fence` for each of these nodes, or add a witness, without which a `watchdog` does not work in a pair."
+                : "Configure `fence` or `watchdog` for each of these nodes.");
     }
 
     private static bool IsMember(ProblemFacts facts, NodeId node) => facts.Quorum?.View?.Members.Any(each => each.Node == node) == true;

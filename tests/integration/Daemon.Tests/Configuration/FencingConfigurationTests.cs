@@ -149,6 +149,14 @@ public sealed class FencingConfigurationTests
         Assert.All(warnings, warning => Assert.Contains(expected, warning.ToString(), StringComparison.Ordinal));
     }
 
+    [Fact]
+    public void Pair_without_a_witness_is_not_advised_a_watchdog_alone()
+    {
+        var file = Read(["", ""], "quorum: { mode: two-node }\nresources: [{ name: db, type: systemd, unit: db, exclusive: true }]\n");
+
+        Assert.Contains(file.Warnings, static each => each.Text.Contains("those nodes, or add a witness", StringComparison.Ordinal));
+    }
+
     [Theory]
     [InlineData("quorum: { mode: two-node }\n", Ipmi, "", "Only n1 can be fenced")]
     [InlineData(

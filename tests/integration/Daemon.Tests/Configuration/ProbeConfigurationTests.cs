@@ -18,6 +18,25 @@ public sealed class ProbeConfigurationTests
         Assert.Equal(new(probe.Command) { EveryMs = 1000, TimeoutMs = 3000, Fall = 4, Rise = 5, Weight = 6, Tolerance = 7 }, probe);
     }
 
+    [Theory]
+    [InlineData("user: web", "web", null)]
+    [InlineData("group: logs, run_on: n1", null, "logs")]
+    [InlineData("user: web, group: 7, required: TRUE", "web", "7")]
+    public void Account_stands_where_a_daemon_that_does_not_know_it_expects_the_program(string keys, string? user, string? group)
+    {
+        var text = Assert.Single(Read($"probes: [{{ command: [/bin/check], {keys} }}]").Probes);
+
+        var probe = ResourceProbe.Parse(text);
+        Assert.Equal((user, group, "/bin/check"), (probe.User, probe.Group, Assert.Single(probe.Command)));
+        Assert.EndsWith($" as={user}:{group} /bin/check", text, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("FALSE", "false")]
+    [InlineData("True", "true")]
+    public void Boolean_may_have_any_spelling_of_YAML(string written, string plain) =>
+        Assert.Equal(Read($"conflict_check: {plain}").Settings, Read($"conflict_check: {written}").Settings);
+
     [Fact]
     public void Command_line_keeps_the_text_that_earlier_releases_replicate() =>
         Assert.Equal(["/bin/ping -c 1 gw"], Read("probes: ['/bin/ping  -c 1 gw', { command: [/bin/ping, -c, 1, gw] }]").Probes);

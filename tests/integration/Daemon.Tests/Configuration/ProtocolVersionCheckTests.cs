@@ -39,12 +39,26 @@ public sealed class ProtocolVersionCheckTests
     public void Setting_is_accepted_once_its_version_is_active() =>
         Assert.Null(Check(_with, _without, Mixed with { ProtocolVersion = ProtocolVersions.Newest }));
 
+    [Theory]
+    [InlineData(", label: 'eth0:1'", "", "resources.a.label")]
+    [InlineData(", probes: [{ command: [/x], user: web }]", "", "resources.a.probes.user")]
+    [InlineData("", "servers: [10.0.0.9], notify: { available: [/x], user: web }", "resources.b.notify.user")]
+    [InlineData("", "servers: [{ address: 10.0.0.9, notify: { server_up: [/x], group: web } }]", "resources.b.notify.user")]
+    public void Accounts_and_labels_need_the_newest_version(string addressKeys, string balancerKeys, string path)
+    {
+        var balancer = balancerKeys.Length == 0 ? "" : $", {{ name: b, type: balancer, with: a, ports: 80, {balancerKeys} }}";
+        var file = Parse("", $"{{ name: a, type: ip, address: 10.0.0.100{addressKeys} }}{balancer}");
+
+        Assert.Equal(path, ProtocolVersionCheck.OfThisRelease.Check(file, _without, Mixed, static node => $"n{node}")?.Path);
+    }
+
     private static ConfigurationError? Check(ClusterConfiguration file, ClusterConfiguration loaded, QuorumState quorum) =>
         Alerts.Check(file, loaded, quorum, static node => $"n{node}");
 
-    private static ClusterConfiguration Parse(string receivers)
+    private static ClusterConfiguration Parse(string receivers, string resources = "")
     {
-        var text = $"cluster: web\nkey_file: k\nnodes: [{{ name: n1, id: 1, links: [\"10.0.0.1:5405\"] }}]\nalerts: [{receivers}]\n";
+        var text = $"cluster: web\nkey_file: k\nnodes: [{{ name: n1, id: 1, links: [\"10.0.0.1:5405\"] }}]\nalerts: [{receivers}]\n"
+            + $"resources: [{resources}]\n";
         var result = ConfigurationReader.Read("/no/such/directory/membership.yaml", Encoding.UTF8.GetBytes(text), null);
         return Assert.IsType<ClusterConfiguration>(result.Configuration);
     }

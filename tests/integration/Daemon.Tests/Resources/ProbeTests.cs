@@ -6,7 +6,7 @@ namespace Membership.Daemon.Tests.Resources;
 /// <summary>Tests how probe (health check) results from the keeper are evaluated, including missing results.</summary>
 public class ProbeTests
 {
-    private static readonly string[] Command = ["/usr/bin/true"];
+    private static readonly Failover.ResourceProbe Probe = new(["/usr/bin/true"]) { TimeoutMs = 60_000 };
 
     [Fact]
     public void Probe_state_changes_after_two_matching_results_and_unknown_results_are_ignored()
@@ -82,19 +82,31 @@ public class ProbeTests
     {
         using var probes = new KeeperProbeClient(TimeProvider.System);
         var sent = new TaskCompletionSource<KeeperCommand.Probe>();
-        Assert.Null(await probes.RunProbeAsync(Command, TimeSpan.FromMinutes(1), CancellationToken.None));
+        Assert.Null(await probes.RunProbeAsync(Probe, CancellationToken.None));
 
         probes.OnConnected((command, _) =>
         {
             sent.TrySetResult((KeeperCommand.Probe)command);
             return ValueTask.FromResult(true);
         });
-        var first = probes.RunProbeAsync(Command, TimeSpan.FromMinutes(1), CancellationToken.None);
-        var second = probes.RunProbeAsync(Command, TimeSpan.FromMinutes(1), CancellationToken.None);
+        var first = probes.RunProbeAsync(Probe, CancellationToken.None);
+        var second = probes.RunProbeAsync(Probe, CancellationToken.None);
         probes.HandleResponse(new KeeperEvent.ProbeResult((await sent.Task).Number, true));
         Assert.True(await first);
         probes.OnDisconnected();
 
         Assert.Null(await second);
+    }
+
+    [Fact]
+    public async Task Probe_with_an_account_is_not_sent_as_a_plain_probe_which_a_keeper_could_run_as_root()
+    {
+        using var probes = new KeeperProbeClient(TimeProvider.System);
+        KeeperCommand? sent = null;
+        probes.OnConnected((command, _) => ValueTask.FromResult((sent = command) is null));
+
+        await probes.RunProbeAsync(Probe with { User = "web" }, CancellationToken.None);
+
+        Assert.Equal("web", Assert.IsType<KeeperCommand.ProbeAs>(sent).User);
     }
 }

@@ -78,6 +78,7 @@ internal sealed class KeeperCommandTarget : KeeperLineTarget
         new KeeperCommand.Hello("n1", "1f", "0.1.0"), new KeeperCommand.Start("db", 1, "process", """{"command":["/bin/true"]}""", 1000),
         new KeeperCommand.Stop("db", 1, 500), new KeeperCommand.Leave(), new KeeperCommand.AddScanTarget("ip", "ip", """{"a":"b"}"""),
         new KeeperCommand.Scan(1), new KeeperCommand.Announce(), new KeeperCommand.Probe(1, ["/bin/true", "a"], 1000),
+        new KeeperCommand.ProbeAs(1, ["/bin/true"], 1000, "nobody", null),
         new KeeperCommand.Fence(1, "n2", FenceAction.PowerOff,
             [[new FenceDeviceSpec("fence_apc", new Dictionary<string, string> { ["plug"] = "1" }, null, 1000)]], 5),
         new KeeperCommand.ConfigureWatchdog("device", true), new KeeperCommand.SetHold("db", 1, true),

@@ -1,6 +1,8 @@
 using Membership.Configuration;
+using Membership.Failover;
 using Membership.Links;
 using Membership.Quorum;
+using Membership.ResourceTypes;
 
 namespace Membership.Daemon.Configuration.Review;
 
@@ -14,6 +16,13 @@ internal sealed class ProtocolVersionCheck(params (uint Version, Func<ClusterCon
             file.Protection.InPair is [var name, ..] ? $"resources.{name} without exclusive: true" : null),
         (ProtocolVersions.V8, static file =>
             file.Alerts.FirstOrDefault(static each => each.IncludesOutput) is { } asking ? $"alerts.{asking.Name}.include_output" : null),
+        (ProtocolVersions.V8, static file =>
+            FindInResources(file, "probes.user", static spec => spec.Probes.Any(static probe => ResourceProbe.Parse(probe).HasAccount))),
+        (ProtocolVersions.V8, static file =>
+            FindInResources(file, "label", static spec => spec.FindSettings<IpSettings>()?.Label is not null)),
+        (ProtocolVersions.V8, static file => FindInResources(file, "notify.user", static spec =>
+            spec.FindSettings<BalancerSettings>() is { } balancer && balancer.Servers.Select(static server => server.Notify)
+                .Append(balancer.Notify).Any(static notify => (notify?.User ?? notify?.Group) is not null))),
         (ProtocolFeatures.SafeOffWithin,
             static file => file.Fencing.IsDelayRefusedByVersion7 ? "fencing.delay below the time that fencing may take" : null),
         (ProtocolVersions.V8, static file => file.Nodes.SelectMany(static node => node.FencingLevels).SelectMany(static level => level)
@@ -30,4 +39,7 @@ internal sealed class ProtocolVersionCheck(params (uint Version, Func<ClusterCon
              file.FilePath, 0, 0, path,
              $"needs cluster protocol version {setting.Version}. First upgrade or start "
              + $"{NameListFormatter.Join([.. quorum.NodesBlockingUpgrade.Select(nameOf)])}.")).FirstOrDefault();
+
+    private static string? FindInResources(ClusterConfiguration file, string key, Func<ResourceSpec, bool> usesKey) =>
+        file.Resources.FirstOrDefault(usesKey) is { } spec ? $"resources.{spec.ConfiguredName}.{key}" : null;
 }
