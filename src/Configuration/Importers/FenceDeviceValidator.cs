@@ -19,7 +19,11 @@ internal static class FenceDeviceValidator
     /// Reports outlets shared by two nodes, nodes with no or too many fence devices, and levels that may be redundant power supplies.
     /// </summary>
     /// <param name="at">The source line to which notes about a node are attached.</param>
-    public static void Validate(IReadOnlyList<ImportedNode> nodes, ImportSourceLine at, List<ImportNote> notes)
+    /// <param name="hasWitness">Whether the imported cluster has a witness.</param>
+    /// <param name="lostDevices">The means by which the original cluster fenced, and which are not imported.</param>
+    public static void Validate(
+        IReadOnlyList<ImportedNode> nodes, ImportSourceLine at, bool hasWitness, IReadOnlyCollection<string> lostDevices,
+        List<ImportNote> notes)
     {
         var owners = new Dictionary<string, string>(StringComparer.OrdinalIgnoreCase);
         foreach (var node in nodes)
@@ -31,9 +35,7 @@ internal static class FenceDeviceValidator
                         $"{device.Origin.Text}: {owners[shared]} and {node.Name} have the "
                         + "same address and plug, so fencing one could power off the other; give each node its own device or plug"));
             if (node.FencingLevels.Count == 0)
-                notes.Add(
-                    ImportNote.At(at, ImportNoteSeverity.Decision, $"node {node.Name}: has no fence device. Add a fence: entry for it. "
-                        + "Otherwise, if it fails, its exclusive resources stay blocked until you run mbr node confirm-down NAME"));
+                notes.Add(DescribeUnfencedNode(node, at, nodes.Count > 2 || hasWitness, lostDevices));
             else if (node.FencingLevels.Count > ConfigurationLimits.FenceDevicesMax
                 || node.FencingLevels.Any(static level => level.Count > ConfigurationLimits.FenceDevicesMax))
                 notes.Add(ImportNote.At(at, ImportNoteSeverity.Mistake,
@@ -47,6 +49,20 @@ internal static class FenceDeviceValidator
                     $"node {node.Name}: is considered fenced when any one of its levels reports power off, as before. "
                     + "If the devices feed redundant power supplies, put them in one level: fence: [[{ ... }, { ... }]]"));
         }
+    }
+
+    private static ImportNote DescribeUnfencedNode(
+        ImportedNode node, ImportSourceLine at, bool canUseWatchdog, IReadOnlyCollection<string> lostDevices)
+    {
+        var reason = $"{string.Join(", ", lostDevices.Distinct())} cannot be imported";
+        var note = ImportNote.At(
+            at, ImportNoteSeverity.Decision,
+            $"node {node.Name}: has no fence device{(lostDevices.Count == 0 ? "" : $", because {reason}")}. Add a fence: entry for it, "
+            + (canUseWatchdog
+                ? "or a watchdog: entry for a device that no other program uses. "
+                : "or both a witness and a watchdog: entry, because a watchdog alone does not work in a pair. ")
+            + "Otherwise, if it fails, its exclusive resources stay blocked until you run mbr node confirm-down NAME");
+        return lostDevices.Count == 0 ? note : note.Omitting($"the fencing of {node.Name}", reason);
     }
 
     private static IEnumerable<string> GetOutletKeys(ImportedFenceDevice device)

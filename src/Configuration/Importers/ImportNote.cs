@@ -46,12 +46,25 @@ public sealed record ImportNote(int Line, ImportNoteSeverity Kind, string Text)
     /// <summary>The difference in placement that the note describes, or null.</summary>
     public PlacementDifference? Placement { get; init; }
 
+    /// <summary>What the generated configuration lacks for the reason in the note, or null. An import with such a note fails.</summary>
+    public OmittedResource? Omitted { get; init; }
+
     /// <summary>Whether the note is an error that prevents the configuration from being generated.</summary>
     public bool IsError => Kind == ImportNoteSeverity.Mistake;
 
     /// <summary>Creates a note about a source line. The text may quote a check script, so credentials in URLs are removed.</summary>
     internal static ImportNote At(ImportSourceLine at, ImportNoteSeverity kind, string text) =>
         new(at.Number, kind, UrlRedactor.Redact(text)) { File = at.File };
+
+    /// <summary>Creates the note about a resource, or a node's fencing, that the generated configuration lacks.</summary>
+    /// <param name="reason">A clause that follows "because".</param>
+    internal static ImportNote Omit(ImportSourceLine at, string name, string reason, string? remedy = null) =>
+        At(at, ImportNoteSeverity.Decision, $"{name}: not imported, because {reason}{(remedy is null ? "" : $"; {remedy}")}")
+            .Omitting(name, reason);
+
+    /// <summary>Returns a copy that reports an omission.</summary>
+    internal ImportNote Omitting(string name, string reason) =>
+        this with { Omitted = new OmittedResource(UrlRedactor.Redact(name), UrlRedactor.Redact(reason)) };
 
     /// <summary>Sorts notes by severity (most urgent first), then by file and line.</summary>
     public static List<ImportNote> Sort(IEnumerable<ImportNote> notes) =>

@@ -21,9 +21,6 @@ public sealed record ImportOptions(
     /// <summary>The host on which the import runs, which may be one of the cluster nodes.</summary>
     public LocalHostFacts Machine { get; init; } = LocalHostFacts.Unknown;
 
-    /// <summary>Whether a resource that cannot be imported is an error. Otherwise it is left out with a note.</summary>
-    public bool IsStrict { get; init; }
-
     /// <summary>Whether addresses and file systems keep their OCF agents, which can adopt them while they are in use.</summary>
     public bool KeepsAgents { get; init; }
 

@@ -55,6 +55,18 @@ internal static class ImportRules
         name.Length is >= 1 and <= ConfigurationLimits.InterfaceNameLengthMax && name is not ("." or "..")
         && name.All(static letter => char.IsAscii(letter) && !char.IsControl(letter) && letter is not (' ' or '/' or ':'));
 
+    /// <summary>Returns the value of <c>label</c> for the whole label of an address, or null. Reports a label that changes.</summary>
+    public static string? CheckLabel(string? label, string address, ImportSourceLine at, List<ImportNote> notes)
+    {
+        if (label is null) return null;
+        var isUsable = AddressLabel.IsValid(label) && !address.Contains(':', StringComparison.Ordinal);
+        if (!isUsable || !label.Contains(':', StringComparison.Ordinal))
+            notes.Add(ImportNote.At(at, ImportNoteSeverity.Difference, isUsable
+                ? $"{address}: the label {label} becomes INTERFACE:{label}"
+                : $"{address}: the label {label} is not imported, because it is not valid for this address"));
+        return isUsable ? label : null;
+    }
+
     /// <summary>Returns whether the text has the form of an absolute path to a program.</summary>
     public static bool IsAbsoluteProgramPath(string path) => path.Length > 1 && path[0] == '/' && path[^1] != '/';
 }

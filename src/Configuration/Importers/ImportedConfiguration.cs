@@ -72,9 +72,6 @@ public sealed record ImportedConfiguration
     /// <summary>The cluster's resources, in the order of the imported files.</summary>
     public IReadOnlyList<ImportedResource> Resources { get; init; } = [];
 
-    /// <summary>The resources that could not be imported.</summary>
-    public IReadOnlyList<OmittedResource> OmittedResources { get; init; } = [];
-
     /// <summary>The passwords of fence devices and resources, each of which is written to its own file next to the configuration.</summary>
     public IReadOnlyList<ImportedSecret> Secrets =>
     [

@@ -1,6 +1,6 @@
 namespace Membership.Import;
 
-/// <summary>A resource of the original cluster that is missing from the generated configuration.</summary>
+/// <summary>A resource of the original cluster, or the fencing of a node, that is missing from the generated configuration.</summary>
 /// <param name="Reason">A clause that follows "because".</param>
 public sealed record OmittedResource(string Name, string Reason);
 

@@ -16,6 +16,12 @@ public sealed record LocalHostFacts(string HostName, IReadOnlyList<LocalAddress>
     /// <summary>Reads a text file. Returns null if it is missing, unreadable, or too large to be hand-written (over 64 KiB).</summary>
     public Func<string, string?> ReadText { get; init; } = static _ => null;
 
+    /// <summary>Tests whether a user exists.</summary>
+    public Func<string, bool> HasUser { get; init; } = static _ => false;
+
+    /// <summary>Returns the part of a program's path that a user other than root can change, or null.</summary>
+    public Func<string, string?> FindPartOpenToOthers { get; init; } = static _ => null;
+
     /// <summary>The addresses on the loopback interface.</summary>
     public IReadOnlyList<IPAddress> LoopbackAddresses { get; init; } = [];
 
@@ -37,6 +43,8 @@ public sealed record LocalHostFacts(string HostName, IReadOnlyList<LocalAddress>
                 .SelectMany(static nic => nic.GetIPProperties().UnicastAddresses).Select(static each => each.Address),
         ],
         ReadText = ReadSmallFile,
+        HasUser = HostAccounts.MayExist,
+        FindPartOpenToOthers = HostAccounts.FindPartOpenToOthers,
     };
 
     /// <inheritdoc cref="ReadText"/>

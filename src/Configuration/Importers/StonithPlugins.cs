@@ -31,7 +31,7 @@ internal static class StonithPlugins
         ["suicide"] = "it relies on the failed node to shut itself down, which cannot be verified",
         ["external/kdumpcheck"] = "it only detects that a node is writing a crash dump",
         ["external/stonith-helper"] = "it only pings the node and delays the next device",
-        ["external/sbd"] = "it relies on the failed node's watchdog, as a node's watchdog: setting does",
+        ["external/sbd"] = "it relies on the failed node's watchdog, as a node's watchdog: setting does; a pair needs a witness for that",
     };
 
     /// <summary>
@@ -39,6 +39,11 @@ internal static class StonithPlugins
     /// </summary>
     public static string? DescribeNonPowerBehavior(string type) =>
         NonPowerPlugins.GetValueOrDefault(type) ?? FenceAgents.DescribeLimitation(type);
+
+    /// <summary>Returns whether nothing is lost without the plug-in or agent: it acts on no node, or asks the operator.</summary>
+    public static bool FencesNothing(string type) =>
+        Path.GetFileName(type) is "null" or "fence_dummy" or "meatware" or "fence_ack_manual" or "kdumpcheck" or "fence_kdump"
+            or "stonith-helper" or "fence_heuristics_ping";
 
     /// <summary>Returns the fence agent to use for a plug-in or agent, or null if it is not known to power off nodes.</summary>
     public static string? FindAgent(string type) =>

@@ -73,9 +73,9 @@ public sealed class BalancerImportTests : IDisposable
     [InlineData("lb_algo fo", "prefers one server")]
     [InlineData("real_server 127.0.0.1 80", "a loopback address")]
     [InlineData("real_server 10.0.0.12 80 { lvs_method DR }", "a different forwarding method")]
-    public async Task Service_that_needs_IPVS_is_left_out_or_fails_a_strict_import(string line, string reason)
+    public async Task Service_that_needs_IPVS_is_left_out_and_fails_the_import(string line, string reason)
     {
-        var text = await _harness.ImportAsync(Keepalived(line, ""));
+        var text = await _harness.ImportPartlyAsync(Keepalived(line, ""));
 
         Assert.DoesNotContain("type: balancer", text, StringComparison.Ordinal);
         Assert.Matches($"{reason}.*docs/recipes/load-balancing.md#ipvs", text);
@@ -85,7 +85,7 @@ public sealed class BalancerImportTests : IDisposable
     [Fact]
     public async Task Group_gives_a_balancer_for_each_address_and_adds_the_missing_virtual_IPs()
     {
-        var text = await _harness.ImportAsync(
+        var text = await _harness.ImportPartlyAsync(
             Instance + "virtual_server_group G {\n10.0.0.100-101 80\nfwmark 1\n}\nvirtual_server group G { real_server 10.0.0.11 80 }");
 
         Assert.Matches("(?s)'10.0.0.101', same_node_as: 'V'.*'V-lb80'.*'10.0.0.101-lb80'.*fwmark 1: not imported", text);
@@ -137,10 +137,7 @@ public sealed class BalancerImportTests : IDisposable
     [InlineData("\tservice=mysql\n\tpasswd=\"geheim\"", "service mysql: this check is not imported")]
     [InlineData("\treal=10.0.0.12 gate 2 \"a\", \"b\"", "weight: 2, health: { http: '/a', expect: 'b'")]
     [InlineData("virtual6=[fd00::100]:53\n\treal6=[fd00::11]:53 masq", "ports: [53], protocol: udp, method: nat")]
-    [InlineData("virtual=7\n\treal=10.0.0.11 gate", "virtual=7: not imported, because a firewall mark does not tell the address")]
-    [InlineData("virtual=10.0.0.100:21\n\treal=10.0.0.11 masq", "FTP")]
     [InlineData("virtual=10.0.0.100:21\n\treal=10.0.0.11 gate\n\tpersistent=60", "ports: [20-21, 1024-65535]")]
-    [InlineData("virtual=7\n\treal=10.0.0.11 gate", "real=10.0.0.11 gate: not imported, because its virtual service is left out")]
     [InlineData("\treal=10.0.1.1->10.0.4.200 gate", "{ address: '10.0.4.200', weight: 1")]
     [InlineData("quiescent=yes", "on_failure: drain")]
     [InlineData("checktimeout=4s", "timeout: 4s")]
@@ -154,6 +151,13 @@ public sealed class BalancerImportTests : IDisposable
     [InlineData("emailalertfreq=60", "emailalertfreq=60: not imported; alerts go through")]
     public async Task Each_line_of_ldirectord_is_imported_or_reported(string lines, string expected) =>
         Assert.Contains(expected, await _harness.ImportAsync(Ldirectord + lines), StringComparison.Ordinal);
+
+    [Theory]
+    [InlineData("virtual=7\n\treal=10.0.0.11 gate", "virtual=7: not imported, because a firewall mark does not tell the address")]
+    [InlineData("virtual=10.0.0.100:21\n\treal=10.0.0.11 masq", "FTP")]
+    [InlineData("virtual=7\n\treal=10.0.0.11 gate", "real=10.0.0.11 gate: not imported, because its virtual service is left out")]
+    public async Task Service_of_ldirectord_that_is_left_out_fails_the_import(string lines, string expected) =>
+        Assert.Contains(expected, await _harness.ImportPartlyAsync(Ldirectord + lines), StringComparison.Ordinal);
 
     [Fact]
     public Task Import_that_leaves_out_every_service_fails() =>

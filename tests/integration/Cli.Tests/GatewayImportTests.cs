@@ -27,10 +27,7 @@ public sealed class GatewayImportTests : IDisposable
     [InlineData(
         "virtual_rules { from 10.2.0.0/16 table 7 no_track }",
         "'V-rule', type: hook, started: ['/sbin/ip', '-4', 'rule', 'add', 'from', '10.2.0.0/16', 'table', '7'], stopped")]
-    [InlineData("virtual_routes { blackhole 10.2.0.0/16 }", "because blackhole has no equivalent")]
-    [InlineData("virtual_routes { 10.2.0.1/16 dev eth1 }", "10.2.0.1/16 is not a network")]
     [InlineData("@lb1 priority 50\n@^lb1 priority 60", "prefer: ['lb2', 'lb1']")]
-    [InlineData("@lb2 virtual_routes { default dev eth1 }", "for lb1 takes precedence")]
     [InlineData("$A=10.0.${B}.7\n$B=4\nvirtual_ipaddress { $A }", "'10.0.4.7/32'")]
     [InlineData("$M= \\\n$P=20 \\\n@lb2 $P=30 \\\npriority $P\n$M", "prefer: ['lb2', 'lb1']")]
     [InlineData("~SEQ(N, 2, 3, 6) virtual_ipaddress { 10.0.${N}.7 }", "'V-3', type: ip, address: '10.0.5.7/32'")]
@@ -39,6 +36,13 @@ public sealed class GatewayImportTests : IDisposable
         "'V-5', type: ip, address: 'fd00::3:4:b/128'")]
     public async Task Line_is_imported_or_reported(string lines, string expected) =>
         Assert.Contains(expected, await _harness.ImportAsync(Instance(lines)), StringComparison.Ordinal);
+
+    [Theory]
+    [InlineData("virtual_routes { blackhole 10.2.0.0/16 }", "because blackhole has no equivalent")]
+    [InlineData("virtual_routes { 10.2.0.1/16 dev eth1 }", "10.2.0.1/16 is not a network")]
+    [InlineData("@lb2 virtual_routes { default dev eth1 }", "for lb1 takes precedence")]
+    public async Task Route_that_is_left_out_fails_the_import(string lines, string expected) =>
+        Assert.Contains(expected, await _harness.ImportPartlyAsync(Instance(lines)), StringComparison.Ordinal);
 
     [Theory]
     [InlineData("$A=$A\n$A", "the expansion is too large")]

@@ -90,7 +90,7 @@ public sealed class HeartbeatImportTests : IDisposable
               - { name: "httpd", type: script, script: "httpd", monitor: false, status: text, with: "10.0.0.100", split: serve-both }
             """, text, StringComparison.Ordinal);
         Assert.Contains("# ha.cf 6: udpport 694: links use UDP and TCP port 5405", text, StringComparison.Ordinal);
-        Assert.Contains("both nodes run the resources (split brain), as with heartbeat", run.Error, StringComparison.Ordinal);
+        Assert.Contains("both nodes run the resources with split: serve-both (split brain)", run.Error, StringComparison.Ordinal);
         Assert.Contains("haresources:1: changed: a group stops or moves when the interface", run.Error, StringComparison.Ordinal);
         Assert.DoesNotContain("geheim", run.Output + run.Error + text, StringComparison.Ordinal);
     }
@@ -140,9 +140,9 @@ public sealed class HeartbeatImportTests : IDisposable
         "node1 10.0.0.100 SendArp::10.0.0.100/eth0",
         "SendArp::10.0.0.100/eth0: not needed, because a virtual IP is announced automatically")]
     [InlineData("node1 10.0.0.100 SendArp::10.0.0.7/eth0", "script: \"SendArp\", arguments: [\"10.0.0.7/eth0\"], monitor: false")]
-    [InlineData("node1 10.0.0.100/24/eth0:0", "10.0.0.100: the label eth0:0 is not imported")]
+    [InlineData("node1 10.0.0.100/24/eth0:0", "interface: \"eth0\", label: \"eth0:0\"")]
     [InlineData("node1 IPaddr2::10.0.0.100/24/eth0/10.0.0.127", "its broadcast address 10.0.0.127 is not imported")]
-    [InlineData("node1 /etc/ha.d/resource.d/Filesystem::/dev/sdb1::/data", "both nodes would write to their disks")]
+    [InlineData("node1 /etc/ha.d/resource.d/Filesystem::/dev/sdb1::/data", "the group is exclusive although heartbeat did not fence")]
     [InlineData("", "# haresources: the file defines no resources")]
     public async Task Each_haresources_syntax_is_imported(string resources, string expected)
     {
@@ -193,8 +193,8 @@ public sealed class HeartbeatImportTests : IDisposable
     [Theory]
     [InlineData(
         "stonith_host * ssh node1 node2",
-        "changed: stonith ssh: it relies on the failed node to shut itself down, which cannot be verified; "
-        + "groups with disks are exclusive")]
+        "action needed: stonith ssh: it relies on the failed node to shut itself down, which cannot be verified; "
+        + "the groups are exclusive")]
     [InlineData("stonith_host * baytech 10.0.9.1 a b", "action needed: stonith baytech: no fence agent is known for this plug-in")]
     [InlineData("stonith apcmaster /etc/ha.d/apc.cfg", "action needed: stonith: /etc/ha.d/apc.cfg is missing or empty")]
     [InlineData(
@@ -209,6 +209,7 @@ public sealed class HeartbeatImportTests : IDisposable
         "settings that are not imported: ilo_can_reset, ilo_protocol")]
     [InlineData("stonith_host * external/ipmi node1 10.0.9.2 a geheim\nstonith_host * external/ipmi node2 10.0.9.2 a geheim",
         "have the same address and plug")]
+    [InlineData("respawn hacluster /usr/lib/heartbeat/dopd", "create a systemd unit for it with User=hacluster")]
     [InlineData("env TOKEN=geheim", "env TOKEN=...")]
     [InlineData("deadtime 10\ndeadtime 20", "deadtime 10: not imported; line 4 overrides it")]
     [InlineData("stonith_host *", "error: stonith_host: the plug-in or its parameters are missing")]
@@ -223,6 +224,52 @@ public sealed class HeartbeatImportTests : IDisposable
 
         Assert.Contains(expected, run.Error, StringComparison.Ordinal);
         Assert.DoesNotContain("geheim", run.Output + run.Error, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("", "Filesystem::/dev/sdb1::/data::ext4", true)]
+    [InlineData("", "LVM::vg0", true)]
+    [InlineData("", "Xen::guest", true)]
+    [InlineData("", "Filesystem::nas:/export::/data::nfs", false)]
+    [InlineData("", "httpd", false)]
+    [InlineData("stonith_host * apcmaster 10.0.9.1 apc geheim", "httpd", true)]
+    [InlineData("stonith_host * null node1 node2", "httpd", false)]
+    public async Task Group_is_exclusive_with_a_disk_or_with_STONITH(string directive, string resource, bool isExclusive)
+    {
+        WriteHeartbeatFiles($"bcast eth0\nnode node1 node2\n{directive}\n", $"node1 10.0.0.100 {resource}");
+
+        var run = await Import("--nodes", "node1=10.0.0.1,node2=10.0.0.2");
+
+        Assert.True(run.ExitCode == 0, run.Error);
+        var lines = run.Output.Split('\n').Where(static line => line.Contains(", type: ", StringComparison.Ordinal)).ToList();
+        Assert.Equal(2, lines.Count);
+        Assert.All(lines, line => Assert.EndsWith(isExclusive ? "exclusive: true }" : "serve-both }", line, StringComparison.Ordinal));
+    }
+
+    [Theory]
+    [InlineData("stonith_host * external/sbd /dev/sdc", 65)]
+    [InlineData("stonith_host * baytech 10.0.9.1 a b", 65)]
+    [InlineData("stonith apcmaster /etc/ha.d/missing.cfg", 65)]
+    [InlineData("stonith_host * meatware node1 node2", 0)]
+    [InlineData("stonith_host * ssh node1 node2\nstonith_host * apcmaster 10.0.9.1 apc geheim", 0)]
+    public async Task Import_fails_if_a_node_loses_its_fencing(string directives, int exitCode)
+    {
+        WriteHeartbeatFiles($"bcast eth0\nnode node1 node2\n{directives}\n", "node1 10.0.0.100");
+
+        var run = await Import("--nodes", "node1=10.0.0.1,node2=10.0.0.2");
+
+        Assert.Equal(exitCode, run.ExitCode);
+        Assert.Contains("exclusive: true }", run.Output, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Steps_that_all_DRBD_devices_need_are_printed_once()
+    {
+        WriteHeartbeatFiles("bcast eth0\nnode node1 node2\n", "node1 drbddisk::r0\nnode2 drbddisk::r1");
+
+        var run = await Import("--nodes", "node1=10.0.0.1,node2=10.0.0.2");
+
+        Assert.Contains("action needed: drbd-r0, drbd-r1: becomes type: drbd", run.Error, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -431,7 +478,7 @@ public sealed class HeartbeatImportTests : IDisposable
 
         var run = await Import(_scratch["other"], "--address", "node1=10.0.0.1");
 
-        Assert.True(run.ExitCode == 0, run.Error);
+        Assert.True(run.ExitCode == 65, run.Error);   // nginx is left out.
         Assert.Contains("links: [\"10.0.0.2:5405\"]", run.Output, StringComparison.Ordinal);
         Assert.Contains(
             "other/ha.cf:3: action needed: auto_failback off: ignored, because the ha.cf in", run.Error, StringComparison.Ordinal);

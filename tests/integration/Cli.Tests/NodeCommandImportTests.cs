@@ -104,8 +104,8 @@ public sealed class NodeCommandImportTests : IDisposable
     {
         var servers = Enumerable.Range(0, 10_000).Select(static each => $"real_server 10.8.{each / 250}.{(each % 250) + 1} 80 {{\n}}\n");
 
-        var text =
-            await _import.ImportAsync($"{Instance(100, "")}virtual_server 10.0.1.51 80 {{\nlb_kind DR\n{string.Concat(servers)}}}\n");
+        var text = await _import.ImportPartlyAsync(
+            $"{Instance(100, "")}virtual_server 10.0.1.51 80 {{\nlb_kind DR\n{string.Concat(servers)}}}\n");
 
         Assert.Contains("# Notes that are only in the output of the import: ", text, StringComparison.Ordinal);
     }

@@ -58,7 +58,7 @@ public sealed class PacemakerFenceImportTests : IDisposable
     {
         var run = await ImportAsync(pacemaker);
 
-        Assert.True(run.ExitCode == 0, run.Error);
+        Assert.True(run.ExitCode == (first.Length == 0 ? 65 : 0), run.Error);   // Only n1 loses a device in these cases.
         Assert.Equal([first, second], FenceDevicesPerNode(run));
         Assert.Equal(first.Length == 0, run.Error.Contains("action needed: node n1: has no fence device", StringComparison.Ordinal));
         Assert.Equal(second.Length == 0, run.Error.Contains("action needed: node n2: has no fence device", StringComparison.Ordinal));

@@ -114,4 +114,20 @@ public sealed class PacemakerImportTests : IDisposable
     [InlineData("<cib><configuration>", "the file is not a complete, well-formed cib.xml")]
     public async Task Unsupported_or_incomplete_Pacemaker_input_is_reported(string pacemaker, string expected) =>
         Assert.Contains(expected, (await ImportAsync(pacemaker)).Error, StringComparison.Ordinal);
+
+    [Theory]
+    [InlineData("primitive s stonith:external/sbd", true)]
+    [InlineData("primitive s stonith:fence_ours", true)]
+    [InlineData("property stonith-watchdog-timeout=10s", true)]
+    [InlineData("property stonith-watchdog-timeout=0", false)]
+    [InlineData("primitive s stonith:fence_sbd\nproperty stonith-enabled=false", false)]
+    [InlineData("primitive s stonith:null", false)]
+    public async Task Pair_that_loses_its_fencing_fails_the_import_and_is_not_advised_a_watchdog_alone(string pacemaker, bool isLost)
+    {
+        var (run, strict) = (await ImportAsync(pacemaker), await ImportAsync(pacemaker, "--strict"));
+
+        Assert.Equal(isLost ? (65, 65, true) : (0, 0, false), (run.ExitCode, strict.ExitCode, strict.Output.Length == 0));
+        Assert.Contains("nodes:", run.Output, StringComparison.Ordinal);
+        Assert.Contains("or both a witness and a watchdog: entry", run.Error, StringComparison.Ordinal);
+    }
 }

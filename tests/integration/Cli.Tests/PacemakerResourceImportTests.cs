@@ -24,7 +24,8 @@ public sealed class PacemakerResourceImportTests : IDisposable
     [Theory]
     [InlineData("primitive a IPaddr2 ip=10.0.0.9 cidr_netmask=24 nic=eth0 broadcast=10.0.0.255", "type: ip, address: 10.0.0.9/24, interface: eth0 }")]
     [InlineData("primitive a IPaddr2 ip=10.0.0.9\nprimitive b azure-lb port=61000", "address: 10.0.0.9, conflict_check: false }")]
-    [InlineData("primitive a IPaddr2 ip=10.0.0.9 iflabel=x", "type: ocf, agent: heartbeat:IPaddr2, parameters: { ip: 10.0.0.9, iflabel: x }")]
+    [InlineData("primitive a IPaddr2 ip=10.0.0.9 iflabel=x", "type: ip, address: 10.0.0.9, label: x }")]
+    [InlineData("primitive a IPaddr2 ip=10.0.0.9 mac=x", "type: ocf, agent: heartbeat:IPaddr2, parameters: { ip: 10.0.0.9, mac: x }")]
     [InlineData(Disk + "fstype=xfs options=ro,nodev run_fsck=no", "type: mount, device: /dev/sdb, at: /srv, fstype: xfs, options: [ro, nodev], fsck: never")]
     [InlineData("primitive a Filesystem device=\"-U 12-ab\" directory=/srv", "type: mount, device: UUID=12-ab, at: /srv,")]
     [InlineData("primitive b Filesystem device=/dev/sdb directory=/mnt\n" + Disk + "\ngroup g b a", "type: ocf, agent: heartbeat:Filesystem")]
@@ -51,7 +52,7 @@ public sealed class PacemakerResourceImportTests : IDisposable
     [InlineData(Three + "clone k a\nlocation l k -inf: n2", "copies: [n1, n3]")]
     [InlineData(Three + "location l a 50: n2\nlocation m a 70: n3", "prefer: [n3, n2], failback: always")]
     [InlineData(Three + "group g a b\nlocation l g 50: n2\nrsc_defaults resource-stickiness=25", "prefer: [n2], failback: never")]
-    [InlineData(Three + "location l a 0: n2\nproperty symmetric-cluster=false", "only: [n2]")]
+    [InlineData("primitive a Dummy\nlocation l a 0: n2\nproperty symmetric-cluster=false", "only: [n2]")]
     [InlineData(Three + "node n1 attributes san=x\nlocation l a rule -inf: san ne x", "only: { san: x }")]
     [InlineData(
         Three + "primitive p ocf:pacemaker:ping host_list=gw\nclone k p\nlocation l a rule -inf: not_defined pingd or pingd lte 0",
@@ -144,7 +145,7 @@ public sealed class PacemakerResourceImportTests : IDisposable
     [InlineData(
         """<resources><primitive id="a" class="lsb" type="x"><meta_attributes id="m" id-ref="m"/></primitive></resources>""", "a",
         "its id-ref m is not in the file")]
-    public async Task Resource_that_cannot_keep_its_meaning_is_left_out_and_fails_a_strict_import(
+    public async Task Resource_that_cannot_keep_its_meaning_is_left_out_and_fails_the_import(
         string pacemaker, string names, string reason)
     {
         pacemaker = pacemaker.StartsWith('<')
@@ -152,11 +153,23 @@ public sealed class PacemakerResourceImportTests : IDisposable
             : $"{pacemaker}\nprimitive other Dummy";
         var (lenient, strict) = (await ImportAsync(pacemaker, "--json"), await ImportAsync(pacemaker, "--strict"));
 
-        Assert.True(lenient.ExitCode == 0, lenient.Error);
+        Assert.True(lenient.ExitCode == 65, lenient.Error);
         Assert.Equal(names.Split(' '), JsonNode.Parse(lenient.Output)!["omitted"]!.AsArray().Select(static each => (string?)each!["name"]));
         Assert.Contains(reason, lenient.Error, StringComparison.Ordinal);
         Assert.Contains("the configuration is incomplete", lenient.Error, StringComparison.Ordinal);
         Assert.Equal((65, ""), (strict.ExitCode, strict.Output));
+    }
+
+    [Fact]
+    public async Task Notes_that_all_DRBD_devices_have_are_printed_once()
+    {
+        static string Device(string name) =>
+            $"primitive {name} ocf:linbit:drbd drbd_resource={name}\nms m{name} {name}\nlocation l{name} m{name} -inf: n3\n";
+
+        var run = await ImportAsync(Device("a") + Device("b") + "property stonith-enabled=false");
+
+        Assert.Contains("action needed: a, b: becomes type: drbd", run.Error, StringComparison.Ordinal);
+        Assert.Contains("action needed: a, b: is exclusive although", run.Error, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -169,11 +182,11 @@ public sealed class PacemakerResourceImportTests : IDisposable
     }
 
     [Fact]
-    public async Task Unknown_statement_fails_a_strict_import()
+    public async Task Unknown_statement_fails_the_import()
     {
         const string Pacemaker = Three + "colocaton x inf: a b";
 
-        Assert.Equal((0, 65), ((await ImportAsync(Pacemaker)).ExitCode, (await ImportAsync(Pacemaker, "--strict")).ExitCode));
+        Assert.Equal((65, 65), ((await ImportAsync(Pacemaker)).ExitCode, (await ImportAsync(Pacemaker, "--strict")).ExitCode));
     }
 
     [Fact]

@@ -17,6 +17,9 @@ internal sealed class RouterImportHarness : IDisposable
 
     public ScratchDirectory Scratch { get; } = new();
 
+    /// <summary>The host on which the import runs. By default it is the node lb1.</summary>
+    public LocalHostFacts Machine { get; set; } = Host;
+
     public void Dispose() => Scratch.Dispose();
 
     /// <summary>Runs the import, which must not print the password "geheim".</summary>
@@ -29,16 +32,22 @@ internal sealed class RouterImportHarness : IDisposable
     }
 
     /// <summary>Returns the imported configuration, which must be valid, with single instead of double quotes.</summary>
-    public async Task<string> ImportAsync(string text, params string[] options)
+    public Task<string> ImportAsync(string text, params string[] options) => ImportAsync(text, 0, options);
+
+    /// <summary>Like <see cref="ImportAsync(string, string[])"/>, for a file from which a resource is left out.</summary>
+    public Task<string> ImportPartlyAsync(string text) => ImportAsync(text, 65, []);
+
+    private async Task<string> ImportAsync(string text, int exitCode, string[] options)
     {
         var run = await TryImportAsync(text, options);
-        Assert.True(run.ExitCode == 0, run.Error);
+        Assert.True(run.ExitCode == exitCode, run.Error);
+        Assert.Equal(exitCode != 0, run.Error.Contains("the configuration is incomplete", StringComparison.Ordinal));
         if (!options.Contains("--out"))
             Assert.Empty(ConfigurationReader.Read("membership.yaml", Encoding.UTF8.GetBytes(run.Output), null).Errors);
         return run.Output.Replace('"', '\'');
     }
 
-    /// <summary>Like <see cref="ImportAsync"/>, but also writes the files, which must pass <c>config check</c>.</summary>
+    /// <summary>Like <see cref="ImportAsync(string, string[])"/>, but the files must also pass <c>config check</c>.</summary>
     public async Task<string> ImportAndCheckAsync(string text, params string[] options)
     {
         await ImportAsync(text, [.. options, "--out", Scratch.Folder]);
@@ -55,11 +64,11 @@ internal sealed class RouterImportHarness : IDisposable
         Assert.Contains(expected, run.Error, StringComparison.Ordinal);
     }
 
-    private static Task<MbrRun> RunAsync(string[] arguments) => MbrRun.RunWithSetupAsync(
+    private Task<MbrRun> RunAsync(string[] arguments) => MbrRun.RunWithSetupAsync(
         new MbrSetup(new FakeConnector())
         {
             Time = TimeProvider.System,
-            Host = Host,
+            Host = Machine,
         },
         ["config", .. arguments]);
 }

@@ -83,7 +83,7 @@ public sealed class RouterImportTests : IDisposable
             "timing: { token: 2605ms }\nquorum: { mode: two-node, wait_for_all: false, start_wait: 3414ms }\n", text,
             StringComparison.Ordinal);
         Assert.Contains("""
-              - { name: "VI_1", type: ip, address: "10.0.0.100/24", interface: "eth1", prefer: ["lb1"], failback: always, probes: [{ command: ["/usr/bin/killall", "-0", "haproxy"], every: 2s, timeout: 2s, fall: 1, rise: 1, required: true }, { command: ["/bin/grep", "-q", "1", "/sys/class/net/eth1/carrier"], every: 1s, timeout: 5s, fall: 1, rise: 1, required: true }, { command: ["/bin/grep", "-q", "1", "/sys/class/net/eth0/carrier"], every: 1s, timeout: 5s, fall: 1, rise: 1, required: true }], split: serve-both }
+              - { name: "VI_1", type: ip, address: "10.0.0.100/24", interface: "eth1", label: "eth1:1", prefer: ["lb1"], failback: always, probes: [{ command: ["/usr/bin/killall", "-0", "haproxy"], every: 2s, timeout: 2s, fall: 1, rise: 1, required: true }, { command: ["/bin/grep", "-q", "1", "/sys/class/net/eth1/carrier"], every: 1s, timeout: 5s, fall: 1, rise: 1, required: true }, { command: ["/bin/grep", "-q", "1", "/sys/class/net/eth0/carrier"], every: 1s, timeout: 5s, fall: 1, rise: 1, required: true }], split: serve-both }
             """, text, StringComparison.Ordinal);
         Assert.Contains("""
             , type: ip, address: "10.0.0.101/32", interface: "eth0", same_node_as: "VI_1", split: serve-both }
@@ -96,10 +96,10 @@ public sealed class RouterImportTests : IDisposable
     // The higher priority selects the preferred node, but a single file does not contain the other node's priority.
     [Theory]
     [InlineData(
-        "state MASTER", "state BACKUP", "interface: \"eth1\", probes",
+        "state MASTER", "state BACKUP", "label: \"eth1:1\", probes",
         "VI_1 (priority 150): no node is preferred, because the other node's priority is unknown. "
         + "Specify the other node's file too, or add prefer: [\"lb1\"], failback: always")]
-    [InlineData("state MASTER", "state BACKUP\nnopreempt", "interface: \"eth1\", probes", "add prefer: [\"lb1\"], failback: never")]
+    [InlineData("state MASTER", "state BACKUP\nnopreempt", "label: \"eth1:1\", probes", "add prefer: [\"lb1\"], failback: never")]
     [InlineData(
         "state MASTER", "state MASTER\nnopreempt\npreempt_delay 300", "prefer: [\"lb1\"], failback: always",
         "VI_1 (priority 150): lb1 is preferred, because its file makes it start as master. "
@@ -130,6 +130,7 @@ public sealed class RouterImportTests : IDisposable
     [InlineData("state BACKUP\npriority 150", "state MASTER\npriority 150", "[\"lb2\", \"lb1\"], failback: never")]
     [InlineData("state master\npriority 150", "state MASTER", "[\"lb2\", \"lb1\"], failback: always")]
     [InlineData("priority 255\nnopreempt", "priority 100", "[\"lb1\", \"lb2\"], failback: always")]
+    [InlineData("state BACKUP\npriority 255\nnopreempt", "priority 100", "[\"lb1\", \"lb2\"], failback: always")]
     public async Task With_both_files_the_VRRP_priorities_determine_preference_and_failback(string first, string second, string expected)
     {
         var text = await Import(
@@ -182,7 +183,7 @@ public sealed class RouterImportTests : IDisposable
         var text = await Import(mine, other);
 
         Assert.Contains("prefer: [\"lb2\", \"lb1\"]", text, StringComparison.Ordinal);
-        Assert.Matches("name: \"VI_2\", type: ip, address: \"10.0.0.200/24\", interface: \"eth1\", same_node_as: \"VI_1", text);
+        Assert.Matches("name: \"VI_2\", type: ip, address: \"10.0.0.200/24\", interface: \"eth1\", .*same_node_as: \"VI_1", text);
     }
 
     private static string FormatVrrpInstance(string name, int routerId, string extraLines = "") =>
@@ -244,7 +245,7 @@ public sealed class RouterImportTests : IDisposable
         "notify_master /etc/b.sh: not imported; keepalived also ignores it, because an earlier line already defines notify_master")]
     [InlineData("notify_master /etc/", "notify_master /etc/: not imported, because the path is a directory, not a program")]
     [InlineData("notify_master '/etc/a.sh up'", "started: [\"/etc/a.sh\", \"up\"]")]
-    [InlineData("notify_master \"/etc/a.sh up\" nobody", "nobody is outside the quotes, so keepalived treats it as a user name")]
+    [InlineData("notify_master \"/etc/a.sh up\" nobody", "started: [\"/etc/a.sh\", \"up\"], user: \"nobody\"")]
     [InlineData(
         "notify_master \"/etc/a.sh >/tmp/log\"",
         "started: [\"/bin/bash\", \"-c\", \"/etc/a.sh >/tmp/log\"]")]
@@ -268,9 +269,9 @@ public sealed class RouterImportTests : IDisposable
     [InlineData("track_process { web }", "[\"/usr/bin/pidof\", \"haproxy\"], every: 1s, timeout: 5s, fall: 1, rise: 1, required: true")]
     [InlineData("track_script { slow }", "timeout: 20s, fall: 3, rise: 1 }]")]
     [InlineData("virtual_ipaddress_excluded {\n10.0.0.50 label eth0:1\n}", "address: \"10.0.0.50/32\"")]
-    [InlineData(
-        "virtual_ipaddress_excluded {\n10.0.0.50 label eth0:1\n}",
-        "10.0.0.50: the label eth0:1 is not imported, so the virtual IP appears in ip address but not in ifconfig eth0:1")]
+    [InlineData("virtual_ipaddress_excluded {\n10.0.0.60\n10.0.0.60 label eth0:1\n}", "interface: \"eth0\", label: \"eth0:1\"")]
+    [InlineData("virtual_ipaddress_excluded {\n10.0.0.60 label vip\n}", "10.0.0.60: the label vip becomes INTERFACE:vip")]
+    [InlineData("virtual_ipaddress_excluded {\nfd00::60 label eth0:1\n}", "fd00::60: the label eth0:1 is not imported")]
     [InlineData("priority 300", "priority 300: not a number from 1 to 255")]
     [InlineData("priority 150,", "priority 150,: not a number from 1 to 255, so priority 100 is used, as in keepalived")]
     [InlineData("virtual_ipaddress_excluded {\nfe80::1/64\n}", "address: \"fe80::1/64\", interface: \"eth0\"")]
@@ -300,8 +301,11 @@ public sealed class RouterImportTests : IDisposable
             "other.conf",
             FormatVrrpInstance("V1", 101, "notify /etc/b.sh\nvirtual_ipaddress_excluded { 10.0.0.111 }") + FormatVrrpInstance("V2", 102));
 
-        var text = await Import(await WriteFile("keepalived.conf", FormatVrrpInstance("V1", 101)), other);
+        var run = await Run(
+            "import", "--nodes", "lb1=10.0.0.1,lb2=10.0.0.2", await WriteFile("keepalived.conf", FormatVrrpInstance("V1", 101)), other);
 
+        var text = run.Output;
+        Assert.Equal(65, run.ExitCode);
         Assert.Matches("other.conf 6: 10.0.0.111: ignored, because .*keepalived.conf takes precedence and does not contain it", text);
         Assert.Matches(
             "other.conf 8: vrrp_instance V2: ignored, because .*keepalived.conf takes precedence and has no virtual router with that id "
@@ -385,6 +389,7 @@ public sealed class RouterImportTests : IDisposable
     [InlineData("vrrp_script a {\n@left script /etc/a\n}", ":2: error: @left: no node in --nodes has this name")]
     [InlineData("vrrp_instance A {\n}\ninclude some.conf", ":3: error: include some.conf: more than 500 files are included")]
     [InlineData("vrrp_instance A {\n}\ninclude none.conf", ":3: error: include none.conf: file not found; copy the included file too")]
+    [InlineData("global_defs {\nvrrp_notify_fifo /run/f\n}\nvrrp_instance A {\n}", "writes no notify FIFO: give each instance a notify")]
     [InlineData("virtual_server 10.0.0.100 80 {\n}", "some.conf: error: nothing to import, because every virtual service is left out")]
     [InlineData(
         "UCARP=$(which ucarp)\n$UCARP -i eth0 -a $VIP -v 1",

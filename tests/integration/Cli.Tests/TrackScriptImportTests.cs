@@ -61,6 +61,18 @@ public sealed class TrackScriptImportTests : IDisposable
     }
 
     [Fact]
+    public async Task Interface_that_one_instance_tracks_and_another_uses_is_probed_once()
+    {
+        using var harness = new RouterImportHarness();
+
+        var text = await harness.ImportAsync(
+            "vrrp_sync_group G {\ngroup { V W }\n}\n" + FormatInstance("V", 100, "")
+            + "vrrp_instance W {\ninterface eth1\ntrack_interface { eth0 }\nvirtual_ipaddress { 10.0.1.100 }\n}\n");
+
+        Assert.Equal(["eth0", "eth1"], Regex.Matches(text, "'/sys/class/net/(eth.)/carrier'").Select(static each => each.Groups[1].Value));
+    }
+
+    [Fact]
     public async Task Import_for_three_nodes_says_that_they_need_a_majority()
     {
         await File.WriteAllTextAsync(_scratch["keepalived.conf"], FormatInstance("V", 100, ""));

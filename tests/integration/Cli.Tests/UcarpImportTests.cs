@@ -75,7 +75,8 @@ public sealed class UcarpImportTests : IDisposable
     [InlineData(
         "#!/bin/sh\nexec 2>/dev/null\n/sbin/ip address add \"$2\"/32 dev \"$1\"", "address: \"10.0.0.100/32\", interface: \"eth0\"")]
     [InlineData("ip -4 a add dev $1 ${2}/24; arping -q -c 1 -I $1 $2", "address: \"10.0.0.100/24\", interface: \"eth0\"")]
-    [InlineData("exec /sbin/ifconfig $1:254 $2 netmask 255.255.0.0 up", "address: \"10.0.0.100/16\", interface: \"eth0\"")]
+    [InlineData("exec /sbin/ifconfig $1:254 $2 netmask 255.255.0.0 up", "\"10.0.0.100/16\", interface: \"eth0\", label: \"eth0:254\"")]
+    [InlineData("ip addr add $2/24 dev $1 label $1:vip", "address: \"10.0.0.100/24\", interface: \"eth0\", label: \"eth0:vip\"")]
     [InlineData(
         "ip addr add $2/24 dev $1 && ip addr add 172.16.0.9/16 dev eth1",
         "name: \"10.0.0.100-2\", type: ip, address: \"172.16.0.9/16\", interface: \"eth1\", same_node_as: \"10.0.0.100\"")]

@@ -20,7 +20,7 @@ public sealed class UnusedLineImportTests : IDisposable
     [InlineData("virtual_server 10.0.0.100 80 {\nreal_server 10.0.0.11 80 {\nTCP_CHECK\nHTTP_GET {\nurl {\npath /\n}\n}\n}\n}", 3)]
     public async Task Each_line_is_listed(string lines, int importedLineCount)
     {
-        var text = await _harness.ImportAsync($"{lines}\n{Instance}");
+        var text = (await _harness.TryImportAsync($"{lines}\n{Instance}")).Output;
 
         foreach (var (index, line) in lines.Split('\n').Index().Skip(importedLineCount).Where(static each => each.Item != "}"))
             Assert.Contains($"\n# old.conf {index + 1}: {line.TrimEnd(' ', '{')}: ", text, StringComparison.Ordinal);

@@ -4,20 +4,26 @@ namespace Membership.Import.Balancers;
 internal sealed class BalancerServerFormatter(VirtualService service, List<ImportNote> notes)
 {
     /// <summary>Formats the commands that are set as the value of <c>notify</c>. Returns no setting if none is.</summary>
-    public static IEnumerable<(string Key, string Value)> FormatNotify(IReadOnlyList<(string Event, IReadOnlyList<string> Command)> all) =>
-        all.Count == 0
-            ? []
-            : [("notify", ImportedConfiguration.FormatMap(all.Select(static each =>
-                (each.Event, ImportedConfiguration.FormatList(each.Command)))))];
+    /// <param name="inherited">For a server's commands, the account of the balancer's.</param>
+    public static IEnumerable<(string Key, string Value)> FormatNotify(
+        IReadOnlyList<(string Event, ImportedCommand Command)> all, ImportedAccount? inherited = null)
+    {
+        if (all.Count == 0) return [];
+        var account = ImportedCommand.FindSharedAccount(all.Select(static each => each.Command));
+        var commands = all.Select(each => (each.Event, ImportedConfiguration.FormatList(each.Command.ListWordsUnder(account))));
+        return [("notify", ImportedConfiguration.FormatMap([.. commands, .. account.ListSettings(inherited)]))];
+    }
 
     /// <summary>Returns <c>servers</c>. A setting that all servers share is written once, for the balancer.</summary>
     public List<(string Key, string Value)> FormatServers()
     {
         var settings = service.Servers.Select(ListInheritableSettings).ToList();
         var shared = settings[0].FindAll(setting => settings.TrueForAll(each => each.Contains(setting)));
+        var inherited = ImportedCommand.FindSharedAccount(service.Notify.Select(static each => each.Command));
         var entries = service.Servers.Select((server, index) => ImportedConfiguration.FormatMap(
         [
-            .. FormatTarget(server), ("weight", $"{(int)server.Weight}"), .. settings[index].Except(shared), .. FormatNotify(server.Notify),
+            .. FormatTarget(server), ("weight", $"{(int)server.Weight}"), .. settings[index].Except(shared),
+            .. FormatNotify(server.Notify, inherited),
         ]));
         return [.. shared, ("servers", $"[{string.Join(", ", entries)}]")];
     }

@@ -26,9 +26,6 @@ internal sealed class BalancerTranslator(ImportOptions options, List<ImportNote>
     private readonly BalancerPortAllocator _ports = new();
     private int _serverCount;
 
-    /// <summary>The services that were left out.</summary>
-    public List<OmittedResource> Omitted { get; } = [];
-
     /// <summary>Returns the balancers in file order, and lists each line of the services that are left out.</summary>
     public List<ImportedBalancer> Translate(IReadOnlyList<VirtualService> services)
     {
@@ -168,10 +165,7 @@ internal sealed class BalancerTranslator(ImportOptions options, List<ImportNote>
 
     private List<ImportedBalancer> Omit(VirtualService service, string reason, string remedy = $"change that, or {IpvsAdvice}")
     {
-        Omitted.Add(new OmittedResource(service.Origin.Text, reason));
-        Report(
-            options.IsStrict ? ImportNoteSeverity.Mistake : ImportNoteSeverity.Decision, service.Origin,
-            $"not imported, because {reason}; {remedy}");
+        notes.Add(ImportNote.Omit(service.Origin, service.Origin.Text, reason, remedy));
         return [];
     }
 

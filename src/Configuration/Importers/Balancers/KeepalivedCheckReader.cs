@@ -35,8 +35,8 @@ internal sealed class KeepalivedCheckReader(
             "PING_CHECK" => check with { Command = RealServerCheck.Ping(check.Address ?? endPoint.Address) },
             "SMTP_CHECK" => check.WithSmtp(section.ConsumeLastChild("helo_name")?.Value, notes),
             "DNS_CHECK" when ReadQuery(section, check) is { } query => query,
-            "MISC_CHECK" when section.FindLastChild("misc_path") is { } path && commands.Read(path) is { } command =>
-                ReadCommand(section, check with { Command = command }),
+            "MISC_CHECK" when section.FindLastChild("misc_path") is { } path && commands.ReadCheck(path, section) is { } command =>
+                ReadCommand(section, check with { Command = command.Words, Account = command.Account }),
             _ => check.ReplaceUnsupported(section.Key, protocol, notes),
         };
     }
@@ -64,7 +64,6 @@ internal sealed class KeepalivedCheckReader(
     {
         if (section.FindLastChild("misc_dynamic") is { } dynamic)
             Skip(dynamic, "every exit code but 0 now fails the server; set weights with mbr balancer weight");
-        if (section.FindLastChild("user") is { } user) Skip(user, "the check runs as root unless you add user to it");
         return check with { TimeoutSeconds = readNumber(section.ConsumeLastChild("misc_timeout"), check.EverySeconds) };
     }
 

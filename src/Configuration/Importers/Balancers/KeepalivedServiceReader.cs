@@ -138,12 +138,13 @@ internal sealed class KeepalivedServiceReader(
         };
     }
 
-    private List<(string, IReadOnlyList<string>)> ReadCommands(KeepalivedLine section, params (string Key, string Event)[] events)
+    private List<(string, ImportedCommand)> ReadCommands(KeepalivedLine section, params (string Key, string Event)[] events)
     {
-        List<(string, IReadOnlyList<string>)> found = [];
+        List<(string, ImportedCommand)> found = [];
         foreach (var (key, name) in events)
         {
-            if (section.Children.Find(line => line.Key == key) is not { } script || commands.Read(script) is not { } command) continue;
+            if (section.Children.Find(line => line.Key == key) is not { } script || commands.ReadNotify(script) is not { } command)
+                continue;
             notes.Add(script.CreateNote(
                 ImportNoteSeverity.Difference,
                 "runs only on the director, after the previous script has ended, and is killed with its children after 30 s"));

@@ -66,13 +66,13 @@ internal sealed partial class LdirectordServiceReader(IReadOnlyList<LdirectordSe
             line.Origin.Text.StartsWith("fallback6", StringComparison.Ordinal) == (service?.AddressFamily == AddressFamily.InterNetworkV6));
 
     // The command gets start when the last server fails, and stop when the first one returns.
-    private List<(string, IReadOnlyList<string>)> ReadFallbackCommand(LdirectordSetting section, IPEndPoint service, string protocol)
+    private List<(string, ImportedCommand)> ReadFallbackCommand(LdirectordSetting section, IPEndPoint service, string protocol)
     {
         if (_settings.Consume(section, "fallbackcommand") is not { } line) return [];
         if (UcarpFile.SplitShellWords(line.Value) is [var program, ..] words && ImportRules.IsAbsoluteProgramPath(program)
             && !line.Value.Any(static letter => char.IsControl(letter) || "|&;<>$`".Contains(letter, StringComparison.Ordinal)))
         {
-            string[] Call(string action) => [.. words, action, $"{service}", protocol];
+            ImportedCommand Call(string action) => new([.. words, action, $"{service}", protocol], ImportedAccount.Root);
             return [("available", Call("stop")), ("unavailable", Call("start"))];
         }
         _settings.Report(

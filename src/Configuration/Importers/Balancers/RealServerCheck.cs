@@ -19,6 +19,9 @@ internal sealed record RealServerCheck(ImportSourceLine Origin, double EverySeco
     /// <summary>The program and its arguments, or null.</summary>
     public IReadOnlyList<string>? Command { get; init; }
 
+    /// <summary>The account of the command.</summary>
+    public ImportedAccount Account { get; init; } = ImportedAccount.Root;
+
     /// <summary>The path of an HTTP request, or null.</summary>
     public string? Path { get; init; }
 
@@ -76,7 +79,7 @@ internal sealed record RealServerCheck(ImportSourceLine Origin, double EverySeco
     public string Format(List<ImportNote> notes)
     {
         var settings = new List<(string Key, string Value)>();
-        if (Command is not null) settings.Add(("command", ImportedConfiguration.FormatList(Command)));
+        if (Command is not null) settings.AddRange([("command", ImportedConfiguration.FormatList(Command)), .. Account.ListSettings()]);
         else if (Dialogue.Count > 0) settings.AddRange(Port is null ? Dialogue : [.. Dialogue, ("port", $"{Port}")]);
         else if (Path is not null && IsUsablePath(Path, notes)) settings.AddRange(FormatRequest(Path, notes));
         else settings.Add(("tcp", Port is null ? "true" : $"{Port}"));

@@ -45,7 +45,7 @@ internal sealed record VirtualService(ImportSourceLine Origin)
     public (ImportSourceLine Origin, double Weight)? Quorum { get; init; }
 
     /// <summary>The commands for changes of the service's state, by their key in <c>notify</c>.</summary>
-    public IReadOnlyList<(string Event, IReadOnlyList<string> Command)> Notify { get; init; } = [];
+    public IReadOnlyList<(string Event, ImportedCommand Command)> Notify { get; init; } = [];
 
     /// <summary>Whether the service has port 0.</summary>
     public bool HasAllPorts => Ports.Contains(0);
@@ -65,7 +65,7 @@ internal sealed record VirtualService(ImportSourceLine Origin)
     /// <summary>Returns a text that is equal for two files exactly if they define the service alike.</summary>
     public string Summarize()
     {
-        static string Format(IReadOnlyList<(string Event, IReadOnlyList<string> Command)> commands) =>
+        static string Format(IReadOnlyList<(string Event, ImportedCommand Command)> commands) =>
             string.Concat(BalancerServerFormatter.FormatNotify(commands));
 
         return $"{Address} {string.Join(',', Ports)} {FirewallMark} {Protocol} {Scheduler} {HashesPort} {PersistenceSeconds} {IdleSeconds} "
@@ -99,5 +99,5 @@ internal sealed record RealServer(ImportSourceLine Origin, IPEndPoint? EndPoint,
     public RealServerCheck? Check { get; init; }
 
     /// <summary>The commands for changes of the server's state, by their key in <c>notify</c>.</summary>
-    public IReadOnlyList<(string Event, IReadOnlyList<string> Command)> Notify { get; init; } = [];
+    public IReadOnlyList<(string Event, ImportedCommand Command)> Notify { get; init; } = [];
 }

@@ -4,7 +4,14 @@ namespace Membership.Import.Heartbeat;
 internal sealed partial class HeartbeatImport
 {
     private const string NoFencingWarning =
-        "groups with disks are exclusive, so after a node failure they stay blocked until you run mbr node confirm-down NAME";
+        "the groups are exclusive, so after a node failure they stay blocked until you run mbr node confirm-down NAME";
+
+    /// <summary>The plug-ins with which heartbeat fenced, and which are not imported.</summary>
+    private readonly List<string> _lostDevices = [];
+
+    /// <summary>Whether heartbeat waited for fencing before it took any group over.</summary>
+    private bool IsFenced => _directives.Exists(static line =>
+        line is { Keyword: "stonith", Arguments: not ["null", ..] } or { Keyword: "stonith_host", Arguments: not [_, "null", ..] });
 
     private List<ImportedNode> AddFenceDevices(List<ImportedNode> nodes)
     {
@@ -21,7 +28,7 @@ internal sealed partial class HeartbeatImport
                     $"{line.Keyword}: the plug-in or its parameters are missing; use for example: "
                     + $"stonith_host * external/ipmi n2 10.0.9.2 admin PASSWORD lanplus");
         if (lines.Count > 0 && !_notes.Exists(static note => note.IsError))
-            FenceDeviceValidator.Validate(nodes, lines[^1].Origin, _notes);
+            FenceDeviceValidator.Validate(nodes, lines[^1].Origin, hasWitness: false, _lostDevices, _notes);
         return nodes;
     }
 
@@ -38,9 +45,12 @@ internal sealed partial class HeartbeatImport
                     .Where(static line => line.Length > 0 && line[0] != '#'),
             ];
         if (lines.Count == 0)
+        {
+            _lostDevices.Add(type);
             ReportActionNeeded(
                 origin,
                 $"stonith: {file} is missing or empty; add a fence: entry to each node manually. Without fencing, {NoFencingWarning}");
+        }
         foreach (var line in lines)
             AddDevice(builder, nodes, origin, "*", type, line.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries));
     }
@@ -55,8 +65,12 @@ internal sealed partial class HeartbeatImport
     {
         void Report(ImportNoteSeverity kind, string text) => _notes.Add(ImportNote.At(origin, kind, $"stonith {type}: {text}"));
 
+        if (!StonithPlugins.HasReplacement(type) && !StonithPlugins.FencesNothing(type))
+            _lostDevices.Add(type);
         if (StonithPlugins.DescribeNonPowerBehavior(type) is { } instead)
-            Report(ImportNoteSeverity.Difference, $"{instead}; {NoFencingWarning}");
+            Report(
+                StonithPlugins.FencesNothing(type) ? ImportNoteSeverity.Difference : ImportNoteSeverity.Decision,
+                IsFenced ? $"{instead}; {NoFencingWarning}" : instead);
         else if (!StonithPlugins.HasReplacement(type) || StonithPlugins.FindAgent(type) is not { } agent)
             Report(ImportNoteSeverity.Decision, "no fence agent is known for this plug-in; "
                 + $"find a suitable one in Debian's fence-agents package and add a fence: entry to each node. "

@@ -77,13 +77,15 @@ internal sealed partial class HeartbeatImport
         if (resources.Find(static resource => resource.Type == "ip") is { SourceLines: [.., var addressLine] })
             ReportDifference(
                 addressLine, "a group stops or moves when the interface of its address loses carrier, which heartbeat ignored");
-        if (resources.Exists(static resource => resource.Settings.Contains(("split", "serve-both"))))
+        if (resources.Exists(ServesBothPartitions))
             ReportInformation(
                 resources[0].SourceLines[^1],
-                "during a network partition both nodes run the resources (split brain), as with heartbeat (split: serve-both); "
+                "during a network partition both nodes run the resources with split: serve-both (split brain), as with heartbeat; "
                 + "a witness prevents this: docs/recipes/two-node.md");
         return resources;
     }
+
+    private static bool ServesBothPartitions(ImportedResource resource) => resource.Settings.Contains(("split", "serve-both"));
 
     // Reads the settings that apply to every group: the failback policy and the probes that rank the nodes.
     private List<(string Key, string Value)> ReadPlacementPolicy(out List<ImportSourceLine> origins)
@@ -140,7 +142,7 @@ internal sealed partial class HeartbeatImport
                 ReportActionNeeded(
                     line.Origin,
                     $"{line.Origin.Text}: a program that runs on every node belongs under the service manager; "
-                    + $"create a systemd unit for it with Restart=always");
+                    + $"create a systemd unit for it with User={line.FirstArgument} and Restart=always");
         if (ipfailLines.Count > 0 && probes.Count == 0)
             ReportInformation(ipfailLines[0].Origin, $"{ipfailLines[0].Origin.Text}: had no effect without ping or ping_group");
         if (probes.Count > ConfigurationLimits.HealthCommandsMax)
@@ -157,20 +159,12 @@ internal sealed partial class HeartbeatImport
         bool isTwoNode,
         List<ImportedResource> resources)
     {
-        var isFenced = _directives.Exists(static line => line.Keyword is "stonith" or "stonith_host");
-        var disk = group.Arguments.FirstOrDefault(static word => HeartbeatScripts.IsDiskScript(word.Split("::")[0]));
-        var hasDrbd = group.Arguments.Any(static word => HeartbeatScripts.IsDrbdScript(word.Split("::")[0]));
-        var isExclusive = hasDrbd || (isFenced && disk is not null);
-        if (hasDrbd && !isFenced)
+        var isExclusive = IsFenced || group.Arguments.Any(static word => HeartbeatScripts.UsesDisk(SplitResource(word)));
+        if (isExclusive && !IsFenced)
             ReportActionNeeded(
                 group.Origin,
-                "the group is exclusive although heartbeat did not fence, because two DRBD primaries would split the data. "
+                "the group is exclusive although heartbeat did not fence, because two nodes that write to its disk would destroy data. "
                 + "Add fence devices, or run mbr node confirm-down after a node has failed");
-        if (disk is not null && !isExclusive && isTwoNode)
-            ReportActionNeeded(
-                group.Origin,
-                $"{disk.Split("::")[0]}: during a network partition both nodes would write to their disks (split brain), "
-                + $"as with heartbeat. Replace split: serve-both with exclusive: true, or add a witness");
         if (group.Arguments.Any(static word => SplitResource(word)[0] == "IPaddr2")
             && group.Arguments.Any(static word => SplitResource(word)[0] is "ldirectord" or "LVSSyncDaemonSwap"))
             ReportActionNeeded(group.Origin, "IPaddr2: this script moved an address between lo and the interface, but type: ip does not. "
@@ -184,8 +178,8 @@ internal sealed partial class HeartbeatImport
             resource = previousName is null
                 ? resource.WithSettings([("prefer", ImportedConfiguration.Quote(preferredNode.Name)), .. policy])
                 : resource.WithSettings(("with", ImportedConfiguration.Quote(previousName)));
-            if (!isExclusive && resource.Type is "mount" or "ocf")
-                resource = resource.WithSettings(("exclusive", "false"));   // Without STONITH, heartbeat failed over without waiting.
+            if (!isExclusive && resource.Type == "mount")
+                resource = resource.WithSettings(("exclusive", "false"));   // Several nodes can mount a network share.
             resources.Add(
                 isExclusive ? resource.WithSettings(("exclusive", "true"))
                     : isTwoNode ? resource.WithSettings(("split", "serve-both"))
@@ -203,7 +197,7 @@ internal sealed partial class HeartbeatImport
             || !_usedDevices.Add($"drbd:{resource}"))
             return null;
         var name = MakeUniqueName(ToResourceName($"drbd-{resource}"));
-        ReportActionNeeded(origin, $"{name}: {ImportedDrbd.DescribeNextSteps(name, resource)}");
+        ReportActionNeeded(origin, $"{name}: {ImportedDrbd.NextSteps}");
         return new ImportedResource(name, "drbd").WithSettings(
             ("resource", ImportedConfiguration.Quote(resource)),
             ("copies", ImportedConfiguration.FormatList(nodes.ConvertAll(static node => node.Name))));
@@ -255,17 +249,16 @@ internal sealed partial class HeartbeatImport
         }
         var rest = parts.Skip(2).ToList();
         var interfaceIndex = rest.FindIndex(static part => !char.IsAsciiDigit(part[0]));
-        if (interfaceIndex >= 0 && rest[interfaceIndex].Contains(':', StringComparison.Ordinal))
-            ReportDifference(
-                origin,
-                $"{parts[0]}: the label {rest[interfaceIndex]} is not imported, so the virtual IP appears in ip address but not in "
-                + $"ifconfig {rest[interfaceIndex]}");
+        var label = interfaceIndex >= 0 && rest[interfaceIndex].Contains(':', StringComparison.Ordinal)
+            ? ImportRules.CheckLabel(rest[interfaceIndex], address.Split('/')[0], origin, _notes)
+            : null;
         foreach (var other in rest.Where((_, index) => index != interfaceIndex))
             ReportDifference(origin, $"{parts[0]}: its broadcast address {other} is not imported; "
                 + "the highest address of the network is used instead");
         var resource = new ImportedResource(MakeUniqueName(address.Split('/')[0].Replace(':', '-')), "ip")
             .WithSettings(("address", ImportedConfiguration.Quote(address)));
-        return interfaceName is null ? resource : resource.WithSettings(("interface", ImportedConfiguration.Quote(interfaceName)));
+        if (interfaceName is not null) resource = resource.WithSettings(("interface", ImportedConfiguration.Quote(interfaceName)));
+        return label is null ? resource : resource.WithSettings(("label", ImportedConfiguration.Quote(label)));
     }
 
     // Heartbeat searches its own resource.d directory first, so a script there takes precedence over a systemd unit of the same name.

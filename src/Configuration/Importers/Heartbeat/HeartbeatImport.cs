@@ -74,7 +74,7 @@ internal sealed partial class HeartbeatImport
             QuorumSourceLines = isTwoNode ? startWaitOrigins : [],
             Nodes = nodes,
             Resources = resources,
-            ResourceComments = isTwoNode && resources.Count > 0 ? TwoNodeRemarks : [],
+            ResourceComments = resources.Exists(ServesBothPartitions) ? TwoNodeRemarks : [],
         };
     }
 
@@ -137,10 +137,14 @@ internal sealed partial class HeartbeatImport
             .Select(static line => $"{line.Origin.Text} {string.Join(' ', line.Arguments)}");
         void ReportDifferingLines(string file, IReadOnlyList<HeartbeatLine> primaryLines, IReadOnlyList<HeartbeatLine> otherLines)
         {
+            var known = primaryLines.SelectMany(static line => line.Arguments).ToHashSet();
             foreach (var line in otherLines.Where(line => ComparableLines([line]).Except(ComparableLines(primaryLines)).Any()))
-                ReportActionNeeded(
-                    line.Origin,
-                    $"{line.Origin.Text}: ignored, because the {file} in {_host.Folder} takes precedence and does not have this line");
+            {
+                var reason = $"the {file} in {_host.Folder} takes precedence and does not have this line";
+                var note = ImportNote.At(line.Origin, ImportNoteSeverity.Decision, $"{line.Origin.Text}: ignored, because {reason}");
+                var isOmitted = file == HeartbeatNodeFiles.ResourcesFile && !UsesPacemaker && !known.IsSupersetOf(line.Arguments);
+                _notes.Add(isOmitted ? note.Omitting(line.Origin.Text, reason) : note);
+            }
             foreach (var line in primaryLines.Where(line => ComparableLines([line]).Except(ComparableLines(otherLines)).Any()))
                 ReportActionNeeded(
                     line.Origin,

@@ -11,10 +11,6 @@ internal static class HeartbeatScripts
     /// <summary>The margin added to the Delay script's sleep times to get its start and stop timeouts, in seconds.</summary>
     private const int DelayMarginSeconds = 60;
 
-    /// <summary>The scripts that manage storage which two nodes must never write to at the same time.</summary>
-    private static readonly string[] DiskScripts =
-        ["Filesystem", "drbddisk", "drbdupper", "drbdlinks", "LVM", "LVM2", "Raid1", "ServeRAID", "ICP", "LinuxSCSI", "datadisk"];
-
     /// <summary>
     /// The disk scripts whose status action only reads kernel state. They remain monitored, because the status check detects a disk in use
     /// on a standby node and confirms each stop.
@@ -28,11 +24,14 @@ internal static class HeartbeatScripts
         "portblock", "Raid1", "SendArp", "ServeRAID", "WAS", "WinPopup", "Xinetd",
     ];
 
-    /// <summary>Returns whether a script, given by name or path, gives a node access to a disk.</summary>
-    public static bool IsDiskScript(string script) => DiskScripts.Contains(Path.GetFileName(script));
-
-    /// <summary>Returns whether a script, given by name or path, promotes a DRBD resource.</summary>
-    public static bool IsDrbdScript(string script) => Path.GetFileName(script) is "drbddisk" or "drbdupper" or "datadisk";
+    /// <summary>Returns whether a resource uses storage that two nodes must never write to at the same time.</summary>
+    /// <param name="parts">The name or path of the script, and its arguments.</param>
+    public static bool UsesDisk(string[] parts) => Path.GetFileName(parts[0]) switch
+    {
+        "Filesystem" => ImportedMount.IsOnDisk(
+            parts.ElementAtOrDefault(1) ?? "", parts.ElementAtOrDefault(3) ?? "", parts.ElementAtOrDefault(4) ?? ""),
+        var script => script is "drbdlinks" or "xendomains" || ImportedStorage.IsDiskProgram(script),
+    };
 
     /// <summary>Returns whether the script's status action should be polled as a health check.</summary>
     public static bool IsMonitored(string script) => MonitoredScripts.Contains(StripResourceDirectory(script));

@@ -1,3 +1,5 @@
+using Membership.Import.Pacemaker.Resources;
+
 namespace Membership.Import.Pacemaker;
 
 /// <summary>
@@ -18,6 +20,7 @@ internal sealed class PacemakerFencingImport
     private readonly FenceDeviceBuilder _deviceBuilder = new();
     private readonly OrderedDictionary<string, UsableDevice> _usableDevices = new(StringComparer.Ordinal);
     private readonly HashSet<string> _nonPowerDevices = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _idleDevices = new(StringComparer.Ordinal);   // Disabled, or only for hosts outside the cluster.
     private readonly HashSet<(string Device, string Node)> _usedDeviceNodePairs = [];
     private readonly HashSet<string> _usedWithoutTopology = new(StringComparer.Ordinal);
 
@@ -47,7 +50,9 @@ internal sealed class PacemakerFencingImport
         import.ReportUnusedDevices();
         configuration = import.WithFencingDelay(configuration);
         if (!notes.Exists(static note => note.IsError))
-            FenceDeviceValidator.Validate(configuration.Nodes, import.WholeFileOrigin, notes);
+            FenceDeviceValidator.Validate(
+                configuration.Nodes, import.WholeFileOrigin, configuration.QuorumSettings.Any(static each => each.Key == "witness"),
+                import.ListLostDevices(), notes);
         PacemakerSkippedItems.Report(file, import._properties, import._nodeMatcher, notes);
         return configuration;
     }
@@ -98,6 +103,7 @@ internal sealed class PacemakerFencingImport
                 device.Origin, ImportNoteSeverity.Decision,
                 "not imported, because it is disabled (target-role=Stopped, or banned from all nodes); "
                     + "if it works, enable it in the input file");
+            _idleDevices.Add(device.Name);
             return;
         }
         // Defer the device's notes, because they matter only if a node of this cluster uses the device.
@@ -111,7 +117,10 @@ internal sealed class PacemakerFencingImport
         var plugs = _targetResolver.Resolve(device.Name, definition, banned, (kind, text) => Report(device.Origin, kind, text));
         if (plugs.Count == 0 && definition.Targets.Count > 0
             && definition.Targets.All(static target => !TemplatePlaceholderDetector.IsMaskedOrPlaceholder(target.Node, isSecret: false)))
+        {
+            _idleDevices.Add(device.Name);
             return;
+        }
         foreach (var (kind, text) in pending.Distinct())
             Report(device.Origin, kind, text);
         _usableDevices[device.Name] = new UsableDevice(definition, plugs);
@@ -175,6 +184,22 @@ internal sealed class PacemakerFencingImport
             if (device.Plugs.Keys.Where(node => !_usedDeviceNodePairs.Contains((id, node))).ToList() is [_, ..] nodes)
                 Report(device.Definition.Origin, ImportNoteSeverity.Decision,
                     $"not imported for {string.Join(", ", nodes)}: no imported fencing level of theirs uses the device");
+    }
+
+    // SBD without a disk needs no stonith resource, only the timeout.
+    private List<string> ListLostDevices()
+    {
+        if (!new PacemakerClusterOptions(_file).IsFencingEnabled) return [];
+        var used = _usedDeviceNodePairs.Select(static pair => pair.Device).Concat(_idleDevices).ToHashSet();
+        var usesWatchdog = _file.Properties.Exists(static each =>
+            PacemakerValues.NormalizeName(each.Name) is "stonith-watchdog-timeout" or "fencing-watchdog-timeout"
+            && each.Value.AsSpan().ContainsAnyInRange('1', '9'));
+        return
+        [
+            .. _file.FenceDevices.Where(device => !used.Contains(device.Name) && !StonithPlugins.FencesNothing(device.Type))
+                .Select(static device => device.Type),
+            .. usesWatchdog ? ["SBD's watchdog"] : Array.Empty<string>(),
+        ];
     }
 
     private ImportedConfiguration WithFencingDelay(ImportedConfiguration configuration)

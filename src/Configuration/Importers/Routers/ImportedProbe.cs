@@ -18,6 +18,8 @@ internal sealed record ImportedProbe(ImportSourceLine Origin, IReadOnlyList<stri
     /// <summary>The nodes whose files have the probe, or null for all.</summary>
     public IReadOnlyList<string>? RunOn { get; init; }
 
+    public ImportedAccount Account { get; init; } = ImportedAccount.Root;
+
     public string Text => string.Join(' ', Command);
 
     /// <summary>Returns the value of <c>probes</c>.</summary>
@@ -28,6 +30,7 @@ internal sealed record ImportedProbe(ImportSourceLine Origin, IReadOnlyList<stri
     {
         var effect = Weight == 0 ? ", required: true" : Penalty is { } weight ? $", weight: {weight}" : "";
         if (RunOn is not null) effect += $", run_on: {ImportedConfiguration.FormatList(RunOn)}";
+        effect += string.Concat(Account.ListSettings().Select(static each => $", {each.Key}: {each.Value}"));
         return $"{{ command: {ImportedConfiguration.FormatList(Command)}, {Schedule}{effect} }}";
     }
 }

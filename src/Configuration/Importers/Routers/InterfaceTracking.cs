@@ -23,6 +23,9 @@ internal static class InterfaceTracking
         if (addresses.Count == 0 || (preemptsAtOnce && addresses.Count < 2 && !notifiesFaults)
             || group.Any(static router => router.Advertisement is not null))
             return group;
+        addresses.RemoveAll(address => group[0].Probes.Any(probe =>
+            probe is { Weight: 0, RunOn: null, Command: [_, "-q", "1", var file] } && file == GetCarrierFile(address)));
+        if (addresses.Count == 0) return group;
         var room = ConfigurationLimits.HealthCommandsMax - group[0].Probes.Count;
         if (room <= 0)
         {
@@ -33,7 +36,7 @@ internal static class InterfaceTracking
             return group;
         }
 
-        var files = addresses.ConvertAll(static address => $"/sys/class/net/{address.Interface}/carrier");
+        var files = addresses.ConvertAll(GetCarrierFile);
         IEnumerable<ImportedProbe> probes = files.Count <= room
             ? addresses.Zip(files, static (address, file) => new ImportedProbe(address.Origin, ["/bin/grep", "-q", "1", file], Weight: 0))
             : [new ImportedProbe(addresses[0].Origin, ["/bin/sh", "-c", AllCarriersScript, "sh", .. files], Weight: 0)];
@@ -55,6 +58,8 @@ internal static class InterfaceTracking
                 $"{each.Key}: unless the cluster's only link uses this interface, a path that fails without a loss of carrier no longer "
                 + "moves its addresses; to detect that, add a probe that pings a host on that network");
     }
+
+    private static string GetCarrierFile(ImportedVirtualIp address) => $"/sys/class/net/{address.Interface}/carrier";
 
     private static List<ImportedVirtualIp> ListFirstOfEachInterface(IEnumerable<VirtualRouter> routers) =>
     [

@@ -55,20 +55,26 @@ internal sealed class KeepalivedHookReader(KeepalivedCommandReader commands, Kee
                 + (backup is null ? "" : $". {StandbyRemark}")));
         if (fault is not null && faulted is not null)
             notes.Add(fault.CreateNote(ImportNoteSeverity.Information, "runs when a required probe begins to fail on the node"));
-        return (started ?? stopped ?? faulted) is not null && (up ?? down ?? fault) is { } first
-            ? new VirtualIpHook(first.Origin, started, stopped) { Faulted = faulted, OnStandby = backup is not null && stopped is not null }
-            : null;
+        if ((started ?? stopped ?? faulted) is null || (up ?? down ?? fault) is not { } first) return null;
+        var account = ImportedCommand.FindSharedAccount([started, stopped, faulted]);
+        return new VirtualIpHook(first.Origin, started?.ListWordsUnder(account), stopped?.ListWordsUnder(account))
+        {
+            Faulted = faulted?.ListWordsUnder(account),
+            OnStandby = backup is not null && stopped is not null,
+            Account = account,
+        };
     }
 
-    private List<string>? ReadCommand(KeepalivedLine? line) => line is null ? null : commands.Read(line);
+    private ImportedCommand? ReadCommand(KeepalivedLine? line) => line is null ? null : commands.ReadNotify(line);
 
     // The script receives the same arguments as under keepalived.
     private VirtualIpHook? ReadGenericScript(KeepalivedLine section, string kind, int priority)
     {
         var name = section.Value.Replace("\0", "", StringComparison.Ordinal);
         if (FindScript(section, "notify") is not { } line
-            || commands.Read(line, kind, name, "MASTER", priority.ToString(CultureInfo.InvariantCulture)) is not { } started)
+            || commands.ReadNotify(line, kind, name, "MASTER", priority.ToString(CultureInfo.InvariantCulture)) is not { } command)
             return null;
+        List<string> started = [.. command.Words];
         notes.Add(line.CreateNote(
             ImportNoteSeverity.Difference,
             "it is called with FAULT when a required probe fails, with BACKUP where else keepalived passed FAULT or STOP, "
@@ -78,6 +84,7 @@ internal sealed class KeepalivedHookReader(KeepalivedCommandReader commands, Kee
             Faulted = [.. started[..^2], "FAULT", started[^1]],
             OnStandby = true,
             IsGeneric = true,
+            Account = command.Account,
         };
     }
 

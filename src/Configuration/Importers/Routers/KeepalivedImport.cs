@@ -24,7 +24,8 @@ internal sealed class KeepalivedImport
     private KeepalivedImport(IReadOnlyList<KeepalivedLine> lines, ImportOptions options, List<ImportNote> notes)
     {
         (_lines, _coexists, _notes) = (lines, options.Coexists, notes);
-        (_commands, _macDevices) = (new KeepalivedCommandReader(options.Machine, notes), new KeepalivedMacDevices(lines));
+        _commands = new KeepalivedCommandReader(options.Machine, new KeepalivedAccountReader(lines, options, notes), notes);
+        _macDevices = new KeepalivedMacDevices(lines);
         _hooks = new KeepalivedHookReader(_commands, _macDevices, notes);
         _tracks = new KeepalivedTrackReader(lines, _commands, _macDevices, notes);
     }
@@ -40,10 +41,18 @@ internal sealed class KeepalivedImport
             StartupDelay = TimeSpan.FromSeconds(
                 options.Coexists ? 0 : import.ReadNumber(KeepalivedGlobals.Consume(lines, "vrrp_startup_delay"), 0)),
             CandidateNames = GuessHostNames(file, lines, options.Machine),
+            WhyNoRouters = ExplainNoRouters(lines),
         };
         KeepalivedUnusedLines.Report(lines, notes);
         return host;
     }
+
+    private static string? ExplainNoRouters(IReadOnlyList<KeepalivedLine> lines) =>
+        !lines.Any(static line => line.Key == "vrrp_instance") ? null
+        : "no vrrp_instance has a virtual IP, a route or a notify script that can be imported"
+          + ((KeepalivedGlobals.Find(lines, "vrrp_notify_fifo") ?? KeepalivedGlobals.Find(lines, "notify_fifo")) is null
+              ? ""
+              : ". The cluster writes no notify FIFO: give each instance a notify script that does the reader's work, and import again");
 
     // Guesses which node a file belongs to. The file at keepalived's default path belongs to this host, and router_id often contains the
     // host name.
@@ -59,7 +68,6 @@ internal sealed class KeepalivedImport
     private List<VirtualRouter> ReadRouters()
     {
         foreach (var section in _lines.Where(static line => line.Key == "global_defs")) section.MarkUsed(1);
-        if (KeepalivedGlobals.Find(_lines, "script_user") is { Value: "root" } user) user.MarkUsed();
         var instances = _lines.Where(static line => line.Key == "vrrp_instance").ToList();
         var routers = instances.ConvertAll(ReadVrrpInstance);
         foreach (var group in _lines.Where(static line => line.Key == "vrrp_sync_group")) MergeSyncGroup(group.MarkUsed(), routers);
@@ -129,8 +137,9 @@ internal sealed class KeepalivedImport
             Priority = priority,
             PriorityText = string.Create(CultureInfo.InvariantCulture, $"priority {priority}"),
             StartsAsMaster = isMaster,
-            // Keepalived ignores nopreempt and preempt_delay with state MASTER and for the address owner.
-            Preempts = isMaster || instance.FindLastChild("nopreempt", "preempt")?.MarkUsed(1).Key != "nopreempt",
+            // keepalived ignores nopreempt for the address owner, and both it and preempt_delay with state MASTER.
+            Preempts = isMaster || priority == AddressOwnerPriority
+                || instance.FindLastChild("nopreempt", "preempt")?.MarkUsed(1).Key != "nopreempt",
             PreemptDelay = TimeSpan.FromSeconds(isMaster ? 0 : ReadNumber(instance.ConsumeLastChild("preempt_delay"), 0)),
             AdvertisementInterval = TimeSpan.FromSeconds(interval),
             FailoverTimeout = TimeSpan.FromSeconds(
@@ -209,7 +218,8 @@ internal sealed class KeepalivedImport
         [
             .. lines.Select((line, index) => ReadAddress(line.MarkAllUsed(), interfaceName, isAdvertised: index < advertised.Count))
                 .OfType<ImportedVirtualIp>()
-                .DistinctBy(static address => address.Identity),
+                .GroupBy(static address => address.Identity)
+                .Select(static same => same.First() with { Label = same.FirstOrDefault(static each => each.Label is not null)?.Label }),
         ];
     }
 
@@ -227,16 +237,14 @@ internal sealed class KeepalivedImport
         if (isWellFormed && device is not null && length <= hostPrefixLength
             && ImportedAddressParser.ParseUnscoped(parts[0]) is { IsIPv6LinkLocal: true } linkLocal)
             address = $"{linkLocal}/{(length == 0 ? hostPrefixLength : length)}";
-        if (line.Words.SkipWhile(static word => word != "label").Skip(1).FirstOrDefault() is { } label)
-            Report(
-                ImportNoteSeverity.Difference, line.Origin,
-                $"{parts[0]}: the label {label} is not imported, so the virtual IP appears in ip address but not in ifconfig {label}");
+        var label = ImportRules.CheckLabel(
+            line.Words.SkipWhile(static word => word != "label").Skip(1).FirstOrDefault(), parts[0], line.Origin, _notes);
         var options = line.Words.Where((word, index) => index > 0 && word is not ("dev" or "label")
             && line.Words[index - 1] is not ("dev" or "label")).ToList();
         if (options.Count > 0)
             Report(ImportNoteSeverity.Difference, line.Origin, $"{parts[0]}: options that are not imported: {string.Join(' ', options)}");
         if (address is not null && (device is null || ImportRules.IsValidInterfaceName(device)))
-            return new ImportedVirtualIp(address, device, line.Origin) { IsAdvertised = isAdvertised };
+            return new ImportedVirtualIp(address, device, line.Origin) { IsAdvertised = isAdvertised, Label = label };
         ReportError(line.Origin, address is null ? why : $"{device} is not a valid network interface name");
         return null;
     }

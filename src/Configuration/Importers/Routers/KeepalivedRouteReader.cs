@@ -21,9 +21,7 @@ internal static class KeepalivedRouteReader
                     ImportNoteSeverity.Difference, "it gets the metric 1023, and so goes in front of a host's default route with 1024"));
             return new ImportedRoute(line.Origin, [.. settings.Select(static each => (each.Key, Format(each.Key, each.Value)))]);
         }
-        notes.Add(ImportNote.At(
-            line.Origin, ImportNoteSeverity.Decision,
-            $"{line.Origin.Text}: not imported, because {problem}; a resource of type hook can run ip route"));
+        notes.Add(ImportNote.Omit(line.Origin, line.Origin.Text, problem, "a resource of type hook can run ip route"));
         return null;
     }
 

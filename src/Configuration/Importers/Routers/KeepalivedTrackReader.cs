@@ -35,12 +35,8 @@ internal sealed class KeepalivedTrackReader(
     private ImportedProbe? ReadScript(KeepalivedLine entry)
     {
         if (FindDefinition("vrrp_script", entry, "script") is not var (section, script)) return null;
-        if (commands.Read(script) is { } command)
-        {
-            if (section.FindLastChild("user") is { Value: "root" } user) user.MarkUsed();
-            return CreateProbe(entry, section, command) with { Schedule = ScriptSchedule.Read(section) };
-        }
-
+        if (commands.ReadCheck(script, section) is { } command)
+            return CreateProbe(entry, section, command.Words) with { Schedule = ScriptSchedule.Read(section), Account = command.Account };
         notes.Add(entry.Skip(ImportNoteSeverity.Decision, "its script cannot be imported"));
         return null;
     }

@@ -10,8 +10,8 @@ internal sealed class NodeCommandMerger(
     [
         .. Merge(
                 group.SelectMany(ListDefinitions).SelectMany(static each => ListGroupProbes(each.Host, each.Router)
-                    .DistinctBy(static probe => (probe.Text, probe.Weight == 0)).Select(probe => (each.Node, probe))),
-                static probe => $"{probe.Weight} {probe.Schedule} {ImportedConfiguration.FormatList(probe.Command)}")
+                    .DistinctBy(static probe => (probe.Text, probe.Account, probe.Weight == 0)).Select(probe => (each.Node, probe))),
+                static probe => $"{probe.Weight} {probe.Schedule} {probe.Account} {ImportedConfiguration.FormatList(probe.Command)}")
             .Select(each => each.Item with { RunOn = Restrict(each.Nodes, each.Item.Origin) }),
     ];
 

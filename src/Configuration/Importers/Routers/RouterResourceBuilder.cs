@@ -55,6 +55,7 @@ internal sealed class RouterResourceBuilder(bool isTwoNode)
                 .WithSettings(("address", ImportedConfiguration.Quote(address.Text)));
             _nameByAddress[address.WithoutPrefixLength] = resource.Name;
             if (address.Interface is { } name) resource = resource.WithSettings(("interface", ImportedConfiguration.Quote(name)));
+            if (address.Label is { } label) resource = resource.WithSettings(("label", ImportedConfiguration.Quote(label)));
             if (advertiser is not null && address.IsAdvertised)
                 resource = resource.WithSettings(("vrrp", ImportedConfiguration.Quote(advertiser)));
             else if (address.Mac is { } mac) resource = resource.WithSettings(("mac", ImportedConfiguration.Quote(mac)));
@@ -68,7 +69,7 @@ internal sealed class RouterResourceBuilder(bool isTwoNode)
     {
         var resource = Create(router, hook.IsRule ? "-rule" : "-notify", "hook", hook.Origin)
             .WithSettings([.. ListCommand("started", hook.Started), .. ListCommand("stopped", hook.Stopped)]);
-        resource = resource.WithSettings([.. ListCommand("faulted", hook.Faulted)]);
+        resource = resource.WithSettings([.. ListCommand("faulted", hook.Faulted), .. hook.Account.ListSettings()]);
         if (hook.OnStandby) resource = resource.WithSettings(("on_standby", "true"));
         if (hook.RunOn is { } nodes) resource = resource.WithSettings(("run_on", ImportedConfiguration.FormatList(nodes)));
         return hook.IsRule ? resource : resource.WithSettings(("wait", "false"));

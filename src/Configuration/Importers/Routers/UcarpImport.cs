@@ -35,8 +35,7 @@ internal static class UcarpImport
         var machines = new List<List<VirtualRouter>> { new() };
         var lacksAddress = instances.ToLookup(settings => settings["addr"] is null && instances.Count > 1);
         notes.AddRange(lacksAddress[true].Select(static instance =>
-            ImportNote.At(
-                instance.Origin, ImportNoteSeverity.Decision, $"{instance.Origin.Text}: not imported, because it has no address")));
+            ImportNote.Omit(instance.Origin, instance.Origin.Text, "it has no address")));
         foreach (var router in lacksAddress[false].Select(settings => Translate(settings, notes, options.Machine, options.Coexists))
             .OfType<VirtualRouter>())
         {

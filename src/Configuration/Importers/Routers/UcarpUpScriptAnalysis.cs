@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using Membership.Settings;
 
 namespace Membership.Import.Routers;
 
@@ -53,8 +54,8 @@ internal sealed partial record UcarpUpScriptAnalysis(IReadOnlyList<ImportedVirtu
             }
             if (ParseAddressCommand(words, findInterfaceAddress) is { } configured
                 && ImportRules.FormatVirtualIp(configured.Address.Split('/')[0], GetPrefixLength(configured.Address), out _) is { } address
-                && (configured.Interface is null || ImportRules.IsValidInterfaceName(configured.Interface)))
-                found.Add(new ImportedVirtualIp(address, configured.Interface, origin));
+                && configured.Interface?.Split(':')[0] is var name && (name is null || ImportRules.IsValidInterfaceName(name)))
+                found.Add(new ImportedVirtualIp(address, name, origin) { Label = FindLabel(words, address, configured.Interface) });
             else if (words.Exists(VariablePattern().IsMatch) && IsAddressCommand(words))
                 hasUnknownAddress = true;
             else
@@ -63,6 +64,14 @@ internal sealed partial record UcarpUpScriptAnalysis(IReadOnlyList<ImportedVirtu
         return new UcarpUpScriptAnalysis(found, hasOtherCommands) { HasUnknownAddress = hasUnknownAddress };
     }
 
+    // ifconfig and ifup take the label in place of the interface.
+    private static string? FindLabel(List<string> words, string address, string? interfaceName) =>
+        (words.SkipWhile(static word => word != "label").ElementAtOrDefault(1) ?? interfaceName) is { } label
+        && label.Contains(':', StringComparison.Ordinal) && !label.Contains('$', StringComparison.Ordinal) && AddressLabel.IsValid(label)
+        && !address.Contains(':', StringComparison.Ordinal)
+            ? label
+            : null;
+
     private static bool IsAddressCommand(List<string> words)
     {
         var (program, first) = (Path.GetFileName(words[0]), words.Skip(1).FirstOrDefault(static word => !word.StartsWith('-')));
@@ -70,27 +79,27 @@ internal sealed partial record UcarpUpScriptAnalysis(IReadOnlyList<ImportedVirtu
     }
 
     /// <summary>
-    /// Returns the address and interface that an <c>ifup</c>, <c>ifconfig</c> or <c>ip</c> command configures, or null for any other
-    /// command.
+    /// Returns the address and the interface or alias that an <c>ifup</c>, <c>ifconfig</c> or <c>ip</c> command configures, or null for
+    /// any other command.
     /// </summary>
     private static (string Address, string? Interface)? ParseAddressCommand(List<string> words, Func<string, string?> findInterfaceAddress)
     {
         var program = Path.GetFileName(words[0]);
         if (program == "ifup" && words.Count == 2 && findInterfaceAddress(words[1]) is { } stanzaAddress)
-            return (stanzaAddress, words[1].Split(':')[0]);
+            return (stanzaAddress, words[1]);
         if (program == "ifconfig" && words.Count > 2)
             return (words[2].Contains('/', StringComparison.Ordinal) || words.IndexOf("netmask") is not (> 0 and var mask)
                 || mask + 1 == words.Count
                 ? words[2]
                 : $"{words[2]}/{words[mask + 1]}",
-                words[1].Split(':')[0]);
+                words[1]);
         words = [.. words.Skip(1).Where(static word => !word.StartsWith('-'))];
         if (program != "ip" || words is not [var ipObject, "add" or "a" or "replace", .. var rest]
             || !"address".StartsWith(ipObject, StringComparison.Ordinal))
             return null;
         var interfaceName = rest.IndexOf("dev") is >= 0 and var at && at + 1 < rest.Count ? rest[at + 1] : null;
         return rest.Find(static word => ImportedAddressParser.Parse(word.Split('/')[0]) is not null) is { } address
-            ? (address, interfaceName?.Split(':')[0])
+            ? (address, interfaceName)
             : null;
     }
 

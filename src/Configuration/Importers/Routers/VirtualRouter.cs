@@ -98,6 +98,9 @@ internal sealed record ImportedVirtualIp(string Text, string? Interface, ImportS
     /// <summary>Whether VRRP advertisements list the address.</summary>
     public bool IsAdvertised { get; init; }
 
+    /// <summary>The value of <c>label</c>, or null.</summary>
+    public string? Label { get; init; }
+
     /// <summary>The virtual MAC address, or null to use the interface's own.</summary>
     public string? Mac { get; init; }
 }
@@ -120,8 +123,10 @@ internal sealed record VirtualIpHook(ImportSourceLine Origin, IReadOnlyList<stri
     /// <summary>The nodes whose files have the hook, or null for all.</summary>
     public IReadOnlyList<string>? RunOn { get; init; }
 
+    public ImportedAccount Account { get; init; } = ImportedAccount.Root;
+
     /// <summary>The same for hooks that nodes can share. The priority is left out, or no generic script would ever be shared.</summary>
-    public string Identity => $"{IsRule} {OnStandby} " + string.Join(
+    public string Identity => $"{IsRule} {OnStandby} {Account} " + string.Join(
         ' ',
         new[] { Started, Stopped, Faulted }.Select(words => ImportedConfiguration.FormatList(words?.SkipLast(IsGeneric ? 1 : 0) ?? [])));
 }
@@ -135,6 +140,9 @@ internal sealed record NodeVirtualRouters(string File, IReadOnlyList<VirtualRout
 
     /// <summary>How long the routers wait at the start, for a switch port that does not forward yet.</summary>
     public TimeSpan StartupDelay { get; init; }
+
+    /// <summary>Why the file may have no router although it tries to define one, as a clause that follows "because".</summary>
+    public string? WhyNoRouters { get; init; }
 
     /// <summary>The load-balanced services.</summary>
     public IReadOnlyList<VirtualService> Services { get; init; } = [];

@@ -30,8 +30,7 @@ internal sealed record VirtualRouterConfiguration(string Name, string NewKeyReas
     /// <summary>Translates the routers and services. Returns null only if <paramref name="notes"/> contains an error.</summary>
     public ImportedConfiguration? Translate(ImportOptions options, List<ImportNote> notes)
     {
-        var translator = new BalancerTranslator(options, notes);
-        var balancers = translator.Translate(Hosts[0].Services);
+        var balancers = new BalancerTranslator(options, notes).Translate(Hosts[0].Services);
         var routers = AddServiceAddresses(balancers, notes);
         RemoveDuplicateNotes(notes);
         if (routers.Count > 0 && options.Nodes.Count == 0)
@@ -39,12 +38,7 @@ internal sealed record VirtualRouterConfiguration(string Name, string NewKeyReas
                 notes, routers[0].Origin,
                 $"the imported files do not name the nodes; specify them with --nodes {SuggestNodesOption(options.Machine)}");
         if (routers.Count == 0 && !notes.Exists(static note => note.IsError))
-            ReportError(
-                notes, new ImportSourceLine(Hosts[0].File, 0, ""),
-                translator.Omitted is [var omitted, ..]
-                    ? $"nothing to import, because every virtual service is left out, the first because {omitted.Reason}"
-                    : "nothing to import, because no virtual IP was found (virtual_ipaddress in a vrrp_instance, or --addr for ucarp). "
-                      + "If a script starts ucarp, pass the command line shown by ps -C ucarp -o args= after mbr config import --");
+            ReportError(notes, new ImportSourceLine(Hosts[0].File, 0, ""), $"nothing to import, because {ExplainEmptyResult(notes)}");
         if (Math.Max(Hosts[0].Services.Count, balancers.Count) + routers.Sum(static router => router.ResourceCount)
             > ConfigurationLimits.ResourcesMax)
             ReportError(
@@ -113,10 +107,16 @@ internal sealed record VirtualRouterConfiguration(string Name, string NewKeyReas
                 : [("mode", "majority")],
             Nodes = nodes,
             Resources = builder.Resources,
-            OmittedResources = translator.Omitted,
             ResourceComments = isTwoNode ? TwoNodeRemarks : [],
         };
     }
+
+    private string ExplainEmptyResult(List<ImportNote> notes) =>
+        Hosts[0].Services.Count > 0 && notes.Find(static note => note.Omitted is not null)?.Omitted is { } omitted
+            ? $"every virtual service is left out, the first because {omitted.Reason}"
+            : Hosts[0].WhyNoRouters
+              ?? "no virtual IP was found (virtual_ipaddress in a vrrp_instance, or --addr for ucarp). "
+              + "If a script starts ucarp, pass the command line shown by ps -C ucarp -o args= after mbr config import --";
 
     /// <summary>Names can repeat, so a router belongs to the latest earlier one of the name that it refers to.</summary>
     private static List<List<VirtualRouter>> SplitIntoGroups(List<VirtualRouter> routers)
@@ -220,7 +220,12 @@ internal sealed record VirtualRouterConfiguration(string Name, string NewKeyReas
             address.Origin, ImportNoteSeverity.Difference,
             $"{address.WithoutPrefixLength}: the nodes use different interfaces ({string.Join(" and ", interfaceNames)}); "
             + $"each node will use the interface whose network contains the address"));
-        return address with { Interface = null };
+        var prefix = $"{address.Interface}:";
+        return address with
+        {
+            Interface = null,
+            Label = address.Label?.StartsWith(prefix, StringComparison.Ordinal) == true ? address.Label[prefix.Length..] : address.Label,
+        };
     }
 
     private static void ReportAddressConflicts(List<VirtualRouter> routers, List<ImportedNode> nodes, List<ImportNote> notes)

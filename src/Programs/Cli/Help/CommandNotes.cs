@@ -71,7 +71,7 @@ internal static class CommandNotes
         ("group watch", "If the daemon disconnects the watch, the command prints a `cut` line with the values for `--after` and `--boot`."),
         ("bench", "With `--rate`, the messages that have become due are sent in one batch each millisecond."),
         ("record", "The recording covers the current view and earlier views, up to 2 MiB."),
-        ("config import", "With `--strict`, a failure exits with 65. An import that converts nothing always fails."),
+        ("config import", "Exits with 65 if the result is invalid, or lacks a resource or the fencing of a node."),
         ("key generate", "The file gets mode 0600."),
         ("replay", "`membershipd --replay` does the same. Resource decisions of views that began below protocol version 7 are skipped."),
     ];

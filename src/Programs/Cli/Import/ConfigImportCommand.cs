@@ -53,8 +53,8 @@ internal static class ConfigImportCommand
         };
         var strict = new Option<bool>("--strict")
         {
-            Description = "Fail if a Pacemaker resource or a virtual server cannot be imported. "
-                + "By default it is left out, and the reason is reported.",
+            Description = "Write nothing if a resource or the fencing of a node cannot be imported. "
+                + "By default the rest is written. The exit code is 65 either way.",
         };
         var keepAgents = new Option<bool>("--keep-agents")
         {
@@ -91,7 +91,6 @@ internal static class ConfigImportCommand
             var choices = new ImportOptions(parse.GetValue(cluster), explicitNodes, found)
             {
                 Machine = machine,
-                IsStrict = parse.GetValue(strict),
                 KeepsAgents = parse.GetValue(keepAgents),
                 Coexists = parse.GetValue(coexist),
                 ConfigIds = parse.GetValue(configIds)?.Split(',') ?? [],
@@ -117,6 +116,8 @@ internal static class ConfigImportCommand
                     + $"Import with --out to have them written, "
                     + $"or write each to its own file ({string.Join(", ", secrets.Select(static secret => secret.File))}) next to the new "
                     + $"configuration, with mode 0600"));
+            if (parse.GetValue(strict))
+                notes = notes.ConvertAll(static note => note.Omitted is null ? note : note with { Kind = ImportNoteSeverity.Mistake });
             notes = ImportNote.Sort(notes);
             await WriteNotesAsync(host, imported.Name, notes);
             if (configuration is null || notes.Exists(static note => note.IsError))
@@ -176,12 +177,12 @@ internal static class ConfigImportCommand
                     $"wrote {string.Join(" and ", files)} ({(files.Length > 2 ? "key and passwords" : "key")} with mode 0600) for "
                     + $"{Plural.Format(configuration.Nodes.Count, "node")}.") +
                     Escape.ForTerminal($" next: mbr config check {files[0]}"));
-        if (configuration.OmittedResources.Count is > 0 and var omitted)
-            await host.Error.WriteLineAsync(
-                $"the configuration is incomplete: it lacks {omitted} of "
-                + $"{Plural.Format(omitted + configuration.Resources.Count, "resource")}, "
-                + "for the reasons above. --strict makes this an error");
-        if (errors.Count == 0) return ExitCode.Ok;
+        var omitted = notes.Select(static note => note.Omitted?.Name).OfType<string>().Distinct().ToList();
+        if (omitted.Count > 0)
+            await host.Error.WriteLineAsync(Escape.ForTerminal(
+                $"the configuration is incomplete: it lacks {omitted[0]}{(omitted.Count > 1 ? $" and {omitted.Count - 1} more" : "")}, "
+                + "for the reasons above. Complete it before you use it"));
+        if (errors.Count == 0) return omitted.Count == 0 ? ExitCode.Ok : ExitCode.BadData;
         await WriteNotesAsync(host, errors[0].File, notes.FindAll(static note => note.IsError));
         await host.Error.WriteLineAsync(
             $"the imported configuration is invalid: correct the {Plural.Format(errors.Count, "error")} above before you use it");

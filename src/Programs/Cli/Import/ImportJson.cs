@@ -13,10 +13,11 @@ internal sealed record ImportJson(
 {
     JsonTypeInfo IJsonDocument.TypeInfo => ImportJsonContext.Default.ImportJson;
 
-    public static ImportJson From(ImportedConfiguration imported, string text, string[] files, IEnumerable<ImportNote> notes) => new(
+    public static ImportJson From(ImportedConfiguration imported, string text, string[] files, List<ImportNote> notes) => new(
         imported.ClusterName, imported.Nodes.Count, files.Select(Path.GetFullPath), Configuration: text,
         imported.Resources.Select(static resource => new ImportedResourceJson(resource.Name, resource.Type, resource.IsDisabled)),
-        imported.OmittedResources.Select(static resource => new OmittedResourceJson(resource.Name, resource.Reason)),
+        notes.Select(static note => note.Omitted).OfType<OmittedResource>()
+            .Select(static resource => new OmittedResourceJson(resource.Name, resource.Reason)),
         notes.Select(ImportNoteJson.From));
 }
 

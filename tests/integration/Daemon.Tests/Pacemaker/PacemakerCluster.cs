@@ -46,10 +46,13 @@ internal sealed class PacemakerCluster : IDisposable
     /// <param name="folder">The name of a new folder for the result.</param>
     public JsonNode Import(string file, string folder)
     {
-        var output = ExternalCommand.Run(
+        var (code, output, error) = ExternalCommand.Execute(
             ExecutablesUnderTest.CliPath, "config", "import", PathOf("corosync.conf"), file, "--json", "--out",
             Directory.CreateDirectory(PathOf(folder)).FullName);
-        return JsonNode.Parse(output) ?? throw new InvalidOperationException("the import printed null");
+        Assert.True(output.Length > 0 && !error.Contains("configuration is invalid", StringComparison.Ordinal), error);
+        var result = JsonNode.Parse(output) ?? throw new InvalidOperationException("the import printed null");
+        Assert.Equal(result["omitted"]?.AsArray().Count > 0 ? 65 : 0, code);
+        return result;
     }
 
     public void Dispose() => _folder.Delete(recursive: true);

@@ -13,13 +13,6 @@ internal sealed class AgentTranslator(IReadOnlyList<ImportedNode> nodes, IEnumer
 {
     private const int ParameterNameLengthMax = 128;
 
-    /// <summary>The agents that give a node write access to a disk, or run a guest from one.</summary>
-    private static readonly string[] StorageAgents =
-    [
-        "LVM", "LVM-activate", "ZFS", "Raid1", "mdraid", "crypt", "sfex", "sg_persist", "mpathpersist", "iSCSILogicalUnit",
-        "nvmet-namespace", "ServeRAID", "ICP", "LinuxSCSI", "VirtualDomain", "Xen", "vmware",
-    ];
-
     /// <summary>The parameters of IPaddr2 that have no effect with their default value, <c>false</c>.</summary>
     private static readonly string[] AddressFlags =
         ["lvs_support", "lvs_ipv6_addrlabel", "unique_clone_address", "flush_routes", "run_arping", "nodad", "noprefixroute"];
@@ -55,7 +48,7 @@ internal sealed class AgentTranslator(IReadOnlyList<ImportedNode> nodes, IEnumer
             draft.Type = "mount";
         else
             TranslateAgent(draft);
-        draft.IsStorage |= StorageAgents.Contains(agent.Type);
+        draft.IsStorage |= ImportedStorage.IsDiskProgram(agent.Type);
     }
 
     private void TranslateRoles(ResourceDraft draft)
@@ -95,6 +88,9 @@ internal sealed class AgentTranslator(IReadOnlyList<ImportedNode> nodes, IEnumer
             return false;
         if (IsDefaultBroadcast(ip, prefix.Value, parameters.GetValueOrDefault("broadcast")))
             parameters.Remove("broadcast");
+        var label = parameters.GetValueOrDefault("iflabel");
+        if (label is not null && AddressLabel.IsValid(label) && !text.Contains(':', StringComparison.Ordinal))
+            parameters.Remove("iflabel");
         if (parameters.Count > 0)
         {
             draft.Report(ImportNoteSeverity.Information, $"keeps its agent, because type: ip has no {string.Join(", ", parameters.Keys)}");
@@ -105,6 +101,8 @@ internal sealed class AgentTranslator(IReadOnlyList<ImportedNode> nodes, IEnumer
         draft.Settings.Add(("address", ImportedConfiguration.Quote(address)));
         if (nic is not null)
             draft.Settings.Add(("interface", ImportedConfiguration.Quote(nic)));
+        if (label is not null)
+            draft.Settings.Add(("label", ImportedConfiguration.Quote(label)));
         if (_cloudAgent is null)
             return true;
         draft.Settings.Add(("conflict_check", "false"));

@@ -11,12 +11,12 @@ internal static class ExclusivityTranslator
     /// <param name="isTwoNode">Whether both partitions can have quorum, so that each resource must be exclusive or run in both.</param>
     public static void Translate(List<ResourceDraft> tree, PacemakerClusterOptions options, bool isTwoNode)
     {
-        var storage = tree.Find(draft => draft.IsStorage || (draft.HasRoles && isTwoNode));
+        var hasStorage = tree.Exists(draft => draft.IsStorage || (draft.HasRoles && isTwoNode));
         foreach (var draft in tree.Where(static draft => !draft.IsClone))
         {
             var wasFenced = options.IsFencingEnabled && draft.GetMeta("requires") is not ("quorum" or "nothing");
             // With a majority, an address needs no fencing: the kernel blocks it when the node's lease expires.
-            var isExclusive = (wasFenced || storage is not null) && (draft.Type != "ip" || isTwoNode);
+            var isExclusive = (wasFenced || hasStorage) && (draft.Type != "ip" || isTwoNode);
             var isExclusiveByDefault = draft.Type is "mount" or "ocf" || (options.IsFencingEnabled && !isTwoNode && draft.Type != "ip");
             if (isExclusive || isExclusiveByDefault)
                 draft.Settings.Add(("exclusive", isExclusive ? "true" : "false"));
@@ -25,8 +25,8 @@ internal static class ExclusivityTranslator
 
             if (isExclusive && !wasFenced)
                 draft.Report(ImportNoteSeverity.Decision,
-                    $"is exclusive although Pacemaker did not fence for it, because {storage?.Name} could destroy data if it ran twice. "
-                    + "Add fence devices, or run mbr node confirm-down after a node has failed");
+                    "is exclusive although Pacemaker did not fence for it, because it or a resource on its node could destroy data if it "
+                    + "ran twice. Add fence devices, or run mbr node confirm-down after a node has failed");
             else if (!isExclusive && isTwoNode)
                 draft.Report(ImportNoteSeverity.Decision,
                     "runs on both nodes during a network partition (split: serve-both), as it did without fencing in Pacemaker; "

@@ -4,8 +4,8 @@ namespace Membership.Import.Pacemaker.Resources;
 /// Adds Pacemaker's resources, constraints and node attributes to a configuration. The result is a pure function of the inputs.
 /// </summary>
 /// <remarks>
-/// A resource that cannot keep its meaning is left out with the reason, together with everything that depends on it. That is an error
-/// only with <see cref="ImportOptions.IsStrict"/>, or if no resource is left, so that the others can still be imported.
+/// A resource that cannot keep its meaning is left out with the reason, together with everything that depends on it. The others are
+/// still imported.
 /// </remarks>
 internal sealed class PacemakerResourceImport
 {
@@ -16,13 +16,12 @@ internal sealed class PacemakerResourceImport
 
     private readonly PacemakerFile _file;
     private readonly List<ImportNote> _notes;
-    private readonly ImportNoteSeverity _failureSeverity;
     private readonly PacemakerClusterOptions _cluster;
     private readonly DraftCatalog _catalog;
 
-    private PacemakerResourceImport(PacemakerFile file, ImportNoteSeverity failureSeverity, List<ImportNote> notes)
+    private PacemakerResourceImport(PacemakerFile file, List<ImportNote> notes)
     {
-        (_file, _failureSeverity, _notes) = (file, failureSeverity, notes);
+        (_file, _notes) = (file, notes);
         _cluster = new PacemakerClusterOptions(file);
         _catalog = new DraftCatalog(file, _cluster);
     }
@@ -31,12 +30,10 @@ internal sealed class PacemakerResourceImport
     public static ImportedConfiguration AddTo(
         ImportedConfiguration configuration, PacemakerFile file, ImportOptions options, List<ImportNote> notes)
     {
-        var severity = options.IsStrict ? ImportNoteSeverity.Mistake : ImportNoteSeverity.Decision;
         foreach (var statement in file.UnknownStatements)
-            notes.Add(ImportNote.At(
-                statement, severity, $"{statement.Text}: not imported, because the statement is unknown; {PacemakerFile.ExportHint}"));
+            notes.Add(ImportNote.Omit(statement, statement.Text, "the statement is unknown", PacemakerFile.ExportHint));
         if (file.Resources.Count <= ElementsMax && file.Constraints.Count <= ConstraintsMax)
-            return new PacemakerResourceImport(file, severity, notes).Translate(configuration, options);
+            return new PacemakerResourceImport(file, notes).Translate(configuration, options);
         notes.Add(ImportNote.At(new ImportSourceLine(file.Name, 0, ""), ImportNoteSeverity.Mistake,
             $"no resource is imported, because the file has more than {ElementsMax} resources or {ConstraintsMax} constraints"));
         return configuration;
@@ -69,8 +66,8 @@ internal sealed class PacemakerResourceImport
             CapacityTranslator.ReportShortages(imported, nodes);
         foreach (var tree in forest.Trees)
             ExclusivityTranslator.Translate(tree, _cluster, configuration.QuorumSettings.Contains(("mode", "two-node")));
-        var omitted = ReportFailures();
-        if (imported.Count == 0 && omitted.Count > 0 && !options.IsStrict)
+        ReportFailures();
+        if (imported.Count == 0 && _catalog.Drafts.Any(static draft => draft.Failure is not null))
             _notes.Add(ImportNote.At(new ImportSourceLine(_file.Name, 0, ""), ImportNoteSeverity.Mistake,
                 "nothing to import, because every resource is left out for the reasons above; "
                 + "to import only the nodes and fence devices, delete the resources from a copy of the file"));
@@ -85,7 +82,6 @@ internal sealed class PacemakerResourceImport
                 IsDisabled = draft.DisabledReason is not null,
                 SourceLines = [draft.Definition.Origin],
             }),
-            OmittedResources = omitted,
         };
     }
 
@@ -104,7 +100,7 @@ internal sealed class PacemakerResourceImport
                     : null);
             if (defect is not null)
             {
-                Report(constraint, _failureSeverity, $"not imported, because it {defect}");
+                Report(constraint, ImportNoteSeverity.Decision, $"not imported, because it {defect}");
                 foreach (var draft in units?.SelectMany(static unit => unit) ?? _catalog.Drafts)
                     draft.Fail($"{constraint.Origin.Text} {defect}");
                 continue;
@@ -133,20 +129,17 @@ internal sealed class PacemakerResourceImport
                     draft.Fail($"line {origin.Number} names it in syntax that only the XML import reads; {PacemakerFile.ExportHint}");
     }
 
-    private List<OmittedResource> ReportFailures()
+    private void ReportFailures()
     {
-        List<OmittedResource> omitted = [];
         foreach (var draft in _catalog.Drafts)
         {
             if (draft.Failure is null)
                 continue;
-            omitted.Add(new OmittedResource(draft.Name, draft.Failure));
-            _notes.Add(ImportNote.At(draft.Definition.Origin, _failureSeverity, $"{draft.Name}: not imported, because {draft.Failure}"));
+            _notes.Add(ImportNote.Omit(draft.Definition.Origin, draft.Name, draft.Failure));
             foreach (var other in draft.ColocatedWith.Union(draft.Avoids).Where(static other => other is { Failure: null, IsClone: false }))
                 other.ReportPlacement(PlacementCauses.Omitted,
                     $"is placed without regard to {draft.Name}, which is not imported", ImportNoteSeverity.Decision);
         }
-        return omitted;
     }
 
     private void Report(PacemakerConstraint constraint, ImportNoteSeverity kind, string text) =>

@@ -33,7 +33,7 @@ internal static partial class ReplicationTranslator
         draft.Settings.Add(("resource", ImportedConfiguration.Quote(resource)));
         if (draft.Definition.Parameters.Keys.Except(["drbd_resource", "drbdconf"]).ToList() is [_, ..] others)
             draft.Report(ImportNoteSeverity.Difference, $"parameters that are not imported: {string.Join(", ", others)}");
-        draft.ReportPlacement(PlacementCauses.Copies, ImportedDrbd.DescribeNextSteps(draft.Name, resource), ImportNoteSeverity.Decision);
+        draft.ReportPlacement(PlacementCauses.Copies, ImportedDrbd.NextSteps, ImportNoteSeverity.Decision);
     }
 
     private static void TranslatePostgres(ResourceDraft draft, bool isPaf)
