@@ -7,6 +7,8 @@ namespace Membership.EndToEnd.Databases;
 [Trait("Depth", "system")]
 public sealed class RedisTests(ITestOutputHelper output)
 {
+    private const string Client = "env REDISCLI_AUTH=PASSWORD redis-cli";
+
     private static readonly string[] Nodes = ["n1", "n2", "n3"];
 
     [LabFact]
@@ -18,7 +20,8 @@ public sealed class RedisTests(ITestOutputHelper output)
             .Where(static each => each.Section == "Agents with roles"))
             await hosts.RunBlockAsync(block);
         var first = await WaitForPrimaryAsync(hosts, Nodes);
-        Assert.Equal("OK\n2\n", await hosts.RunAsync("n1", "printf 'set item stored\\nwait 2 30000\\n' | redis-cli -h 10.0.0.100"));
+        Assert.Equal("OK\n2\n", await hosts.RunAsync("n1", $"printf 'set item stored\\nwait 2 30000\\n' | {Client} -h 10.0.0.100"));
+        Assert.Contains("NOAUTH", await hosts.RunAsync("n1", "redis-cli -h 10.0.0.100 get item 2>&1"), StringComparison.Ordinal);
 
         var second = Nodes.First(node => node != first);
         await hosts.RunAsync("n1", $"mbr resource move redis {second}; mbr resource move redis");
@@ -30,7 +33,7 @@ public sealed class RedisTests(ITestOutputHelper output)
         hosts.Lab.PowerOff(second);
         await hosts.RunAsync(first, $"mbr node confirm-down {second}", isRepeated: true);
         await WaitForPrimaryAsync(hosts, survivors);
-        await hosts.RunAsync(first, "redis-cli -h 10.0.0.100 get item | grep stored", isRepeated: true);
+        await hosts.RunAsync(first, $"{Client} -h 10.0.0.100 get item | grep stored", isRepeated: true);
     }
 
     /// <summary>Waits until Redis itself has one primary that all other nodes replicate from, and the cluster agrees.</summary>
@@ -43,9 +46,9 @@ public sealed class RedisTests(ITestOutputHelper output)
             [[ " {string.Join(' ', nodes)} " == *" $primary "* ]]
             for node in {string.Join(' ', nodes)}; do
                 [[ $node == "$primary" ]] && expected=role:master || expected=master_link_status:up
-                redis-cli -h $node info replication | grep $expected >&2
+                {Client} -h $node info replication | grep $expected >&2
             done
-            redis-cli -h 10.0.0.100 info replication | grep role:master >&2
+            {Client} -h 10.0.0.100 info replication | grep role:master >&2
             echo -n $primary
             """,
             isRepeated: true);
