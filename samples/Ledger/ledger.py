@@ -30,7 +30,7 @@ class Locks:
 
     def say(self):
         """What is asked for, and again and again time for what is held."""
-        yield HoldRequest(hello=LockHello(explicit_close=True, lease_ms=0))
+        yield HoldRequest(hello=LockHello(lease_ms=0))
         ask_at = 0
         while True:
             if time.monotonic() >= ask_at:

@@ -32,15 +32,14 @@ public sealed class PlainGrpcTests(DualTransportCluster cluster) : IClassFixture
     }
 
     [Theory]
-    [InlineData(true, "close", true)]
-    [InlineData(true, "half-close", false)]
-    [InlineData(false, "half-close", true)]
-    [InlineData(false, "cancel", false)]
-    public async Task Only_a_deliberate_end_of_the_call_releases_its_locks(bool explicitClose, string end, bool isReleased)
+    [InlineData("close", true)]
+    [InlineData("half-close", false)]
+    [InlineData("cancel", false)]
+    public async Task Only_a_deliberate_end_of_the_call_releases_its_locks(string end, bool isReleased)
     {
-        var name = $"{end} {explicitClose}";
+        var name = $"ended by {end}";
         using var call = Here.Hold(deadline: DateTime.UtcNow + TestTimeout);
-        await call.RequestStream.WriteAsync(new HoldRequest { Hello = new LockHello { ExplicitClose = explicitClose, LeaseMs = LeaseMs } });
+        await call.RequestStream.WriteAsync(new HoldRequest { Hello = new LockHello { LeaseMs = LeaseMs } });
         await call.RequestStream.WriteAsync(new HoldRequest { Acquire = new LockAcquire { Request = 1, Name = name } });
         for (var (isGranted, isCovered) = (false, false); !isCovered;)
         {

@@ -28,9 +28,6 @@ internal sealed class LockApi : Proto.LockService.LockServiceBase
     private static readonly TimeSpan ProcessExitTimeout = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan ProcessPollInterval = TimeSpan.FromMilliseconds(2);
 
-    /// <summary>How long a half-close waits for the reset that would show it to be part of a cancellation.</summary>
-    private static readonly TimeSpan ResetTimeout = TimeSpan.FromMilliseconds(200);
-
     private readonly StreamLimiter _clientLimiter = new(ClientsMax, "locks are held by");
     private readonly RingHost _host;
     private readonly LockEventRouter _router;
@@ -223,12 +220,10 @@ internal sealed class LockApi : Proto.LockService.LockServiceBase
         }
         else offer?.Dispose();   // the client stays on the gRPC stream
 
-        var mayHoldLocks = false;
         for (; await next; next = requests.MoveNext(cancellationToken))
         {
             var request = requests.Current;
             if (request.Close is not null) return;
-            mayHoldLocks |= request is { Hello: null, Ask: null };
             if (request.Resume is { } resume) await ResumeSessionAsync(session.Number, client, resume);
             else if (request.Hello is { } hello) await GreetAsync(session, client, observed, hello);
             else if (LockRequests.Validate(request) is { } error)
@@ -236,20 +231,13 @@ internal sealed class LockApi : Proto.LockService.LockServiceBase
             else await inbox.AddAsync(request, cancellationToken);
         }
 
-        if (fastPath is null)
-        {
-            if (client.ClosesExplicitly) throw new RpcException(Status.DefaultCancelled);
-            if (mayHoldLocks) await Task.Delay(ResetTimeout, _time, cancellationToken);
-        }
-
-        // Not a clean close: the client may still be using its locks.
-        if (fastPath is { HasClientCompletedStream: false }) throw new RpcException(Status.DefaultCancelled);
+        // Not a clean close: the client may still be using its locks. Some gRPC libraries half-close a call when they cancel it.
+        if (fastPath is not { HasClientCompletedStream: true }) throw new RpcException(Status.DefaultCancelled);
     }
 
     private Task GreetAsync(SessionId session, StreamingLockClient client, ClientDescription observed, Proto.LockHello hello)
     {
         if (ClientIdentities.Validate(hello.Client) is { } error) throw ApiErrors.InvalidArgument("CLIENT_INVALID", error);
-        client.ClosesExplicitly = hello.ExplicitClose;
         client.IsSocketPeer = ProcessStart.Matches(observed.ProcessId, hello.Client?.Pid ?? 0, hello.StartTicks);
         var processes = client.IsSocketPeer is true ? ClientProcesses.Capture(session.Node, (int)observed.ProcessId, hello.GuardPid) : null;
         var profile = new ClientProfile(ClientIdentities.FromProto(hello.Client, observed), processes?.ToBytes() ?? []);

@@ -55,9 +55,6 @@ internal sealed class StreamingLockClient : LockClientSession
     /// <summary>True if the client has taken over an earlier session.</summary>
     public bool HasResumed { get; set; }
 
-    /// <summary>True if the client has declared that the end of its request stream releases nothing.</summary>
-    public bool ClosesExplicitly { get; set; }
-
     public override void AddNames(LockTime time, SessionId? chosenLease) => Names?.AddTo(time, chosenLease);
 
     /// <summary>Sends all further responses through the fast-path socket that the client has opened.</summary>

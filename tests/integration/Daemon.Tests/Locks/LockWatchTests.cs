@@ -24,7 +24,7 @@ public sealed class LockWatchTests
         do await session.RequestStream.WriteAsync(new HoldRequest { Ask = new LockAsk() });
         while (await session.ResponseStream.MoveNext(limit.Token) && !held.IsCompleted);
         await held;
-        await session.RequestStream.CompleteAsync();
+        await session.RequestStream.WriteAsync(new HoldRequest { Close = new LockClose() });
 
         await ReadUntilAsync(static state => state is { Quorate: true, Locks: [] });
 
