@@ -77,7 +77,7 @@ internal sealed partial class ManualHosts(IReadOnlyList<string> names, Action<st
         foreach (var node in nodes[1..])
         {
             await TypeAsync(nodes[0], Invite);
-            await TypeAsync(node, "mbr cluster join TOKEN");
+            await TypeAsync(node, "echo TOKEN | mbr cluster join -");
         }
     }
 

@@ -139,7 +139,8 @@ internal sealed class InviteCommand
             context.ReportProgress);
         var lifetimeText = parse.GetRequiredValue(_expires);
         context.ReportProgress(
-            $"within {lifetimeText}, run mbr cluster join TOKEN on the {(isWitness ? "witness" : "new node")}, with this secret token:");
+            $"within {lifetimeText}, run \"echo TOKEN | mbr cluster join -\" on the {(isWitness ? "witness" : "new node")}, "
+            + "with this secret token:");
         WriteToken(context, invitation.CreateToken(address, isWitness), lifetime);
 
         var result = await invitation.ServeAsync(HandleAsync, lifetime, cancellationToken)

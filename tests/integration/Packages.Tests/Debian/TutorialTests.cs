@@ -116,7 +116,7 @@ public sealed class TutorialTests(ITestOutputHelper output)
 
         // The host has two addresses by now.
         static ManualCommand WithAddressOfN3(ManualCommand command) =>
-            command with { Text = command.Text.Replace("TOKEN", "TOKEN --address 10.0.0.13", StringComparison.Ordinal) };
+            command with { Text = command.Text.Replace("join -", "join - --address 10.0.0.13", StringComparison.Ordinal) };
     }
 
     /// <summary>Types a section of backup.md. Afterwards the cluster must serve, and accept a change.</summary>
