@@ -29,40 +29,35 @@ public static class QuorumValidator
     /// Returns warnings for settings that are valid but risky or useless, such as two nodes without a witness, or a tie-breaker with an odd
     /// number of votes.
     /// </summary>
-    public static IReadOnlyList<(string Key, string Warning)> FindWarnings(QuorumOptions options)
+    public static IReadOnlyList<(QuorumRisk Risk, string Key, string Warning)> FindWarnings(QuorumOptions options)
     {
-        List<(string, string)> warnings = [];
+        List<(QuorumRisk, string, string)> warnings = [];
         var sum = SumVotes(options);
         var isTwoNode = options.Mode == QuorumMode.TwoNode;
         if (isTwoNode && !options.WaitForAll)
             warnings.Add(
-                ("quorum.wait_for_all",
+                (QuorumRisk.TwoQuorums, "quorum.wait_for_all",
                     "is false in two-node mode: a node that starts alone has quorum immediately, even if the other node is running in "
                     + "another partition (split brain). Delete the line (default true)."));
         if (isTwoNode)
             warnings.Add(
-                ("quorum.mode",
+                (QuorumRisk.TwoQuorums, "quorum.mode",
                     "is two-node: if the link between the nodes fails, both keep quorum, and only fencing prevents split brain. "
                     + "A witness with algorithm ffsplit avoids this."));
         if (!isTwoNode && options.Voters.Count == 2 && options.Witness == WitnessAlgorithm.None
             && options.TieBreaker == TieBreakerKind.None)
             warnings.Add(
-                ("quorum",
+                (QuorumRisk.NoSpareVote, "quorum",
                     "requires a majority of two nodes, so quorum is lost when either node fails. "
                     + "Add a witness with algorithm ffsplit, add a third node, or consider mode: two-node."));
         if (options.TieBreaker != TieBreakerKind.None && sum % 2 == 1 && options.Mode != QuorumMode.LastManStanding
             && !options.AllowDownscale)
             warnings.Add(
-                ("quorum.tie_breaker",
+                (QuorumRisk.NoEffect, "quorum.tie_breaker",
                     string.Create(CultureInfo.InvariantCulture, $"has no effect: {sum} votes cannot split evenly. Delete the line.")));
-        if (options.Mode == QuorumMode.LastManStanding && !options.WaitForAll)
-            warnings.Add(
-                ("quorum.mode",
-                    "is last-man-standing without wait_for_all: nodes that lost their state directories could form a second quorate "
-                    + "partition (split brain). Set wait_for_all: true."));
         if (options.Witness == WitnessAlgorithm.FiftyFiftySplit && sum % 2 == 1)
             warnings.Add(
-                ("quorum.witness.algorithm",
+                (QuorumRisk.NoSpareVote, "quorum.witness.algorithm",
                     string.Create(
                         CultureInfo.InvariantCulture,
                         $"is ffsplit, but {sum} votes cannot split evenly, so the witness only raises the votes needed for quorum. "

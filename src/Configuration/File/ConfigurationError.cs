@@ -2,13 +2,13 @@ using System.Globalization;
 
 namespace Membership.Configuration;
 
-/// <summary>A configuration error or warning, with its source location.</summary>
+/// <summary>A configuration error, with its source location.</summary>
 /// <param name="File">The path of the file as the operator gave it.</param>
 /// <param name="Line">The 1-based line number, or 0 if the error has no source location.</param>
 /// <param name="Column">The 1-based column number, or 0 if the error has no source location.</param>
 /// <param name="Path">The key path, such as <c>nodes[1].links[0]</c>; empty if the error concerns the whole file.</param>
 /// <param name="Text">The message: the invalid value, the limit and the remedy.</param>
-public sealed record ConfigurationError(string File, int Line, int Column, string Path, string Text)
+public record ConfigurationError(string File, int Line, int Column, string Path, string Text)
 {
     /// <summary>True if the file is valid, and only has an edit that a reload must not take.</summary>
     public bool IsPendingEdit { get; private init; }
@@ -26,12 +26,16 @@ public sealed record ConfigurationError(string File, int Line, int Column, strin
     /// <summary>
     /// Formats the error as <c>file:line:column: path text</c>. The result is one line, regardless of the file's content.
     /// </summary>
-    public override string ToString()
+    public sealed override string ToString()
     {
         var location = Line == 0 ? File : string.Create(CultureInfo.InvariantCulture, $"{File}:{Line}:{Column}");
         return Path.Length == 0 ? $"{location}: {Text}" : $"{location}: {Path} {Text}";
     }
 }
+
+/// <summary>A setting that is valid, but may not have the intended effect.</summary>
+public sealed record ConfigurationWarning(WarningKind Kind, string File, int Line, int Column, string Path, string Text)
+    : ConfigurationError(File, Line, Column, Path, Text);
 
 /// <summary>Collects the errors and warnings of one file. Errors are returned in file order.</summary>
 public sealed class ConfigurationErrorList(string file)
@@ -40,7 +44,7 @@ public sealed class ConfigurationErrorList(string file)
     public const int MaxListedErrors = 100;
 
     private readonly List<ConfigurationError> _errors = [];
-    private readonly List<ConfigurationError> _warnings = [];
+    private readonly List<ConfigurationWarning> _warnings = [];
     private int _unlistedErrorCount;
 
     /// <summary>The path of the file as the operator gave it.</summary>
@@ -64,8 +68,8 @@ public sealed class ConfigurationErrorList(string file)
         }
     }
 
-    /// <summary>Warnings about settings that are valid but may not have the intended effect.</summary>
-    public IReadOnlyList<ConfigurationError> Warnings => _warnings;
+    /// <summary>The warnings, in the order in which they were added.</summary>
+    public IReadOnlyList<ConfigurationWarning> Warnings => _warnings;
 
     /// <summary>Adds an error at a source location. <paramref name="text"/> has the form "is VALUE, LIMIT. REMEDY".</summary>
     public void Add(YamlNode at, string path, string text) => Add(new ConfigurationError(File, at.Line, at.Column, path, text));
@@ -95,9 +99,6 @@ public sealed class ConfigurationErrorList(string file)
     }
 
     /// <summary>Adds a warning at a source location.</summary>
-    public void AddWarning(YamlNode at, string path, string text) =>
-        _warnings.Add(new ConfigurationError(File, at.Line, at.Column, path, text));
-
-    /// <summary>Adds a warning about the file as a whole.</summary>
-    public void AddWarning(string text) => _warnings.Add(new ConfigurationError(File, 0, 0, "", text));
+    public void AddWarning(WarningKind kind, YamlNode at, string path, string text) =>
+        _warnings.Add(new ConfigurationWarning(kind, File, at.Line, at.Column, path, text));
 }

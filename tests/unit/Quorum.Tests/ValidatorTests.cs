@@ -75,8 +75,6 @@ public sealed class ValidatorTests
         Assert.Contains(QuorumValidator.FindWarnings(Options(3) with { TieBreaker = TieBreakerKind.Lowest }), warning =>
             warning.Key == "quorum.tie_breaker");
         Assert.Contains(
-            QuorumValidator.FindWarnings(Options(5) with { Mode = QuorumMode.LastManStanding }), warning => warning.Key == "quorum.mode");
-        Assert.Contains(
             QuorumValidator.FindWarnings(Options(3) with { Witness = WitnessAlgorithm.FiftyFiftySplit, WitnessVotes = 1 }),
             warning => warning.Key == "quorum.witness.algorithm");
     }

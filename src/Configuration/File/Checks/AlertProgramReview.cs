@@ -17,12 +17,12 @@ internal static class AlertProgramReview
         {
             if (Find(item, "command") is YamlList { Items: [YamlScalar program, ..] } && IsMissing(program.Text))
                 errors.AddWarning(
-                    program, $"alerts[{index}].command[0]",
+                    WarningKind.AlertFailing, program, $"alerts[{index}].command[0]",
                     $"is {Printable.Quote(program.Text)}, which is missing or not executable on this host, so this alert fails. "
                     + "Correct the path, or install the program on each node.");
             if (Find(item, "mail") is { } mail && IsMissing(AlertTarget.Mail.SendmailPath))
                 errors.AddWarning(
-                    mail, $"alerts[{index}].mail",
+                    WarningKind.AlertFailing, mail, $"alerts[{index}].mail",
                     $"needs {AlertTarget.Mail.SendmailPath}, which is missing on this host, so this alert fails. "
                     + "Install a mail agent, such as dma, on each node.");
         }
@@ -31,7 +31,7 @@ internal static class AlertProgramReview
         {
             if (receiver.Target is AlertTarget.Webhook { CaFile: { } path } && !File.Exists(path) && Find(item, "ca_file") is { } value)
                 errors.AddWarning(
-                    value, $"alerts[{index}].ca_file",
+                    WarningKind.AlertFailing, value, $"alerts[{index}].ca_file",
                     $"names {Printable.Quote(path)}, which is missing on this host, so this alert fails. Copy the file to each node.");
         }
 

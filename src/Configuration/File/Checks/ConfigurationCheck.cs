@@ -40,7 +40,7 @@ public static class ConfigurationCheck
         var agents = await FenceAgentMetadataQuery.QueryAsync(configuration, FenceAgentMetadataQuery.Timeout);
         result = ConfigurationReader.Read(file, content, self, agents);
         var isError = FenceConfigurationReview.Review(configuration, agents)
-            .ToLookup(static finding => finding.Risk == FenceRisk.FalseOff, finding => finding.ToConfigurationError(file));
+            .ToLookup(static finding => finding.Risk == FenceRisk.FalseOff, finding => finding.ToWarning(file));
         return new ConfigurationResult(
             isError.Contains(true) ? null : result.Configuration,
             [.. result.Errors, .. isError[true]],
@@ -87,7 +87,7 @@ public static class ConfigurationCheck
                 .. LinkSubnetChecker
                     .FindLinksSpanningNetworks(
                         [.. configuration.Nodes.Select(static node => (node.Name, node.Links))], LinkSubnetChecker.GetLocalAddresses())
-                    .Select(text => new ConfigurationError(configuration.FilePath, 0, 0, "nodes", $"{text}.")),
+                    .Select(text => new ConfigurationWarning(WarningKind.LinkAddresses, configuration.FilePath, 0, 0, "nodes", $"{text}.")),
             ],
         };
 
@@ -101,8 +101,9 @@ public static class ConfigurationCheck
                 Warnings =
                 [
                     .. result.Warnings,
-                    new ConfigurationError(
-                        configuration.KeyFile, 0, 0, "", "the key file does not exist on this host. The daemon will not start without it."),
+                    new ConfigurationWarning(
+                        WarningKind.MissingOnHost, configuration.KeyFile, 0, 0, "",
+                        "the key file does not exist on this host. The daemon will not start without it."),
                 ],
             };
         var errors = new ConfigurationErrorList(configuration.KeyFile);
@@ -117,7 +118,7 @@ public static class ConfigurationCheck
     private static ConfigurationResult CheckSecretFiles(ConfigurationResult result)
     {
         if (result.Configuration is not { } configuration) return result;
-        var warnings = new List<ConfigurationError>(result.Warnings);
+        var warnings = new List<ConfigurationWarning>(result.Warnings);
         var errors = new List<ConfigurationError>(result.Errors);
         foreach (var file in configuration.Nodes.SelectMany(static node => node.FencingLevels).SelectMany(static level => level)
             .SelectMany(static device => device.SecretFiles.Values.Append(device.SecretFile)).OfType<string>().Distinct())
@@ -129,15 +130,16 @@ public static class ConfigurationCheck
             }
             catch (Exception missing) when (missing is FileNotFoundException or DirectoryNotFoundException)
             {
-                warnings.Add(new ConfigurationError(
-                    file, 0, 0, "",
+                warnings.Add(new ConfigurationWarning(
+                    WarningKind.MissingOnHost, file, 0, 0, "",
                     $"the fence device's secret file does not exist on this host, so this node cannot use the device. "
                     + $"Copy the file from another node, or create it: (umask 077; cat > {file})"));
             }
             catch (Exception failed) when (failed is IOException or UnauthorizedAccessException)
             {
-                warnings.Add(new ConfigurationError(
-                    file, 0, 0, "", $"the fence device's secret file cannot be checked: {failed.Message} Run the check as root."));
+                warnings.Add(new ConfigurationWarning(
+                    WarningKind.NotChecked, file, 0, 0, "",
+                    $"the fence device's secret file cannot be checked: {failed.Message} Run the check as root."));
             }
         }
         return new ConfigurationResult(errors.Count == 0 ? configuration : null, errors, warnings);
@@ -147,7 +149,7 @@ public static class ConfigurationCheck
     private static ConfigurationResult CheckCertificates(ConfigurationResult result)
     {
         if (result.Configuration is not { } configuration) return result;
-        var warnings = new List<ConfigurationError>(result.Warnings);
+        var warnings = new List<ConfigurationWarning>(result.Warnings);
         var errors = new List<ConfigurationError>(result.Errors);
         if (configuration.Api.Tcp is not null)
             CheckTlsFiles(configuration.Api.Tls, "api.tls", "api.tcp is set", "remote clients will be rejected");
@@ -160,8 +162,8 @@ public static class ConfigurationCheck
             string[] missing = [.. new[] { files.Authorities, files.Certificate, files.Key }.Where(file => !File.Exists(file))];
             warnings.AddRange(
                 missing.Select(file =>
-                    new ConfigurationError(
-                        file, 0, 0, "",
+                    new ConfigurationWarning(
+                        WarningKind.MissingOnHost, file, 0, 0, "",
                         $"the file does not exist on this host. The daemon will not start without it, because {reason}. "
                         + $"Create it with mbr ca issue.")));
             if (missing.Length > 0) return;
@@ -169,8 +171,8 @@ public static class ConfigurationCheck
             {
                 var until = TlsIdentity.Load(files).ExpiresAt;
                 if (until <= DateTime.UtcNow)
-                    warnings.Add(new ConfigurationError(
-                        files.Certificate, 0, 0, "",
+                    warnings.Add(new ConfigurationWarning(
+                        WarningKind.Certificate, files.Certificate, 0, 0, "",
                         $"the certificate or one of its CA certificates expired on {until:yyyy-MM-dd}, so {consequence}. "
                         + $"Issue a new certificate with mbr ca issue."));
             }

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Membership.Quorum;
 using Membership.Settings;
 
@@ -28,8 +29,17 @@ public enum FenceRisk
 public sealed record FenceFinding(FenceRisk Risk, NodeConfiguration Node, FenceDevice Device, string Text, string Remedy)
 {
     /// <summary>Converts the finding to the form that <c>config check</c> prints.</summary>
-    public ConfigurationError ToConfigurationError(string file) =>
-        new(file, Device.SourceLocation.Line, Device.SourceLocation.Column, Device.SourceLocation.Path, $"{Text}. {Remedy}");
+    public ConfigurationWarning ToWarning(string file) =>
+        new(Kind, file, Device.SourceLocation.Line, Device.SourceLocation.Column, Device.SourceLocation.Path, $"{Text}. {Remedy}");
+
+    private WarningKind Kind => Risk switch
+    {
+        FenceRisk.Timeout => WarningKind.FenceTimeout,
+        FenceRisk.FalseOff or FenceRisk.SeparateOutlets => WarningKind.FenceUnsafe,
+        FenceRisk.Shared => WarningKind.FenceShared,
+        FenceRisk.After => WarningKind.FenceAfter,
+        _ => throw new UnreachableException($"unknown risk: {Risk}"),
+    };
 }
 
 /// <summary>Reviews the fence devices for <c>config check</c> and for the status. A finding never prevents a start.</summary>

@@ -41,7 +41,7 @@ internal static class OcfConfigurationReview
     {
         if (answer.Metadata is not null) return;
         errors.AddWarning(
-            entry.LocationOf("agent"), $"{entry.Path}.agent",
+            WarningKind.MissingOnHost, entry.LocationOf("agent"), $"{entry.Path}.agent",
             answer.IsInstalled
                 ? $"is {entry.Agent}, whose parameters could not be checked because it {answer.Problem}. "
                   + $"It cannot start on this host. Test it with: mbr resource agents {entry.Agent}"
@@ -66,7 +66,7 @@ internal static class OcfConfigurationReview
             select (Entry: entry, Timeout: timeout)).ToList();
         if (slow is not [var (first, firstTimeout), .. var others]) return;
         errors.AddWarning(
-            first.LocationOf("stop_timeout"), $"{first.Path}.stop_timeout",
+            WarningKind.ShortTiming, first.LocationOf("stop_timeout"), $"{first.Path}.stop_timeout",
             $"is {Units.Format(firstTimeout)}{(first.Has("stop_timeout") ? "" : " by default")}, "
             + $"above the watchdog's timeout (usually {Units.Format(watchdog)}). "
             + (others.Count == 0

@@ -40,7 +40,7 @@ internal sealed class OcfParameterReview(ConfigurationErrorList errors, OcfResou
                     : ListingAdvice));
         else if (parameter is { IsDeprecated: true })
             errors.AddWarning(
-                name, path,
+                WarningKind.AgentParameter, name, path,
                 $"is deprecated in {entry.Agent}. "
                 + (parameter.ReplacedWith.Length > 0 ? $"Use {Printable.Escape(parameter.ReplacedWith)} instead." : ListingAdvice));
         return parameter;
@@ -62,6 +62,6 @@ internal sealed class OcfParameterReview(ConfigurationErrorList errors, OcfResou
     private void Report(YamlNode at, string path, string text)
     {
         if (entry.IsValidated) errors.Add(at, path, text);
-        else errors.AddWarning(at, path, text);
+        else errors.AddWarning(WarningKind.AgentParameter, at, path, text);
     }
 }

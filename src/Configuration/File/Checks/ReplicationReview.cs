@@ -43,7 +43,8 @@ internal static class ReplicationReview
 
         // Only a warning, because the same file is checked on hosts that have no copy.
         if (DrbdResourceFile.Parse(output, name) is not { } resource)
-            errors.AddWarning(at, path, $"is {name}, whose DRBD settings could not be checked on this host: {problem}.");
+            errors.AddWarning(
+                WarningKind.NotChecked, at, path, $"is {name}, whose DRBD settings could not be checked on this host: {problem}.");
         else if (resource.ListRequiredChanges(keeperDirectory: null) is { Count: > 0 } changes)
             errors.Add(
                 at, path,

@@ -12,15 +12,19 @@ internal static class SecretFileReview
         {
             if (SecretFilePermissions.CheckPermissions(file, "is a file that") is { } reason) errors.Add(at, path, reason);
         }
+        catch (Exception missing) when (missing is FileNotFoundException or DirectoryNotFoundException)
+        {
+            var (kind, consequence) = path.StartsWith("alerts", StringComparison.Ordinal)
+                ? (WarningKind.AlertFailing, "this alert fails")
+                : (WarningKind.MissingOnHost, "the resource cannot start here");
+            errors.AddWarning(
+                kind, at, path,
+                $"does not exist on this host, so {consequence}. "
+                + $"Copy the file from another node, or create it: (umask 077; cat > {Printable.Escape(file, 200)})");
+        }
         catch (Exception failed) when (failed is IOException or UnauthorizedAccessException)
         {
-            var consequence = path.StartsWith("alerts", StringComparison.Ordinal) ? "this alert fails" : "the resource cannot start here";
-            errors.AddWarning(
-                at, path,
-                failed is FileNotFoundException or DirectoryNotFoundException
-                    ? $"does not exist on this host, so {consequence}. "
-                      + $"Copy the file from another node, or create it: (umask 077; cat > {Printable.Escape(file, 200)})"
-                    : $"cannot be checked: {failed.Message} Run the check as root.");
+            errors.AddWarning(WarningKind.NotChecked, at, path, $"cannot be checked: {failed.Message} Run the check as root.");
         }
     }
 }

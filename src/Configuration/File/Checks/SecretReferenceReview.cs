@@ -25,13 +25,13 @@ public static class SecretReferenceReview
         foreach (var (value, keys) in ListValues(YamlReader.Read(configuration.FileContent, errors), []))
         {
             var path = string.Join('.', keys);
-            if (!SecretReferences.IsIn(value.Text)) errors.AddWarning(value, path, Misspelt);
+            if (!SecretReferences.IsIn(value.Text)) errors.AddWarning(WarningKind.LiteralSecret, value, path, Misspelt);
             else if (keys is ["alerts", "url" or "headers" or "command", ..]
                 || (keys is ["resources", ..] && keys.Intersect(ExpandedKeys).Any()))
                 foreach (var name in SecretReferences.ListFiles(value.Text))
                     SecretFileReview.Check(errors, configuration.ResolvePath(name), value, path);
             else
-                errors.AddWarning(value, path, Misplaced);
+                errors.AddWarning(WarningKind.LiteralSecret, value, path, Misplaced);
         }
 
         return new ConfigurationResult(

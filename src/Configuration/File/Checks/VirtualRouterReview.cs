@@ -21,7 +21,7 @@ internal static class VirtualRouterReview
             SecretFileReview.Check(errors, secretFile, secret, path);
             if (key == "carp" && IsLongerThanBsdKeeps(secretFile))
                 errors.AddWarning(
-                    secret, path,
+                    WarningKind.RouterMismatch, secret, path,
                     $"holds a password of more than {BsdPasswordBytes} bytes. BSD's ifconfig cuts it there, and its router would then be "
                     + "master beside the cluster. Shorten the password on all routers.");
         }

@@ -20,7 +20,7 @@ internal static class HazardReview
         foreach (var (index, item) in items.Index())
         {
             foreach (var hazard in hazards[(Find(item, "name") as YamlScalar)?.Text ?? ""])
-                errors.AddWarning(item, $"resources[{index}]", $"{hazard.Text}. {hazard.Remedy}");
+                errors.AddWarning(WarningKind.ResourceUnsafe, item, $"resources[{index}]", $"{hazard.Text}. {hazard.Remedy}");
         }
 
         return result with { Warnings = [.. result.Warnings, .. errors.Warnings] };

@@ -14,12 +14,19 @@ public sealed record ConfigurationCheckPrinter(string File, string? Node)
     /// <summary>Returns true if the file is valid.</summary>
     public async Task<bool> RunAsync(TextWriter output, TextWriter errors)
     {
-        var result = await ConfigurationCheck.CheckFileAsync(File, Node);
+        var result = RefuseUnsafe(await ConfigurationCheck.CheckFileAsync(File, Node));
         if (IsJson && !result.IsUnreadable)
             output.WriteLine(EffectiveConfiguration.FormatCheckResultJson(
                 File, result, Node ?? LocalNodeDetector.Detect(result.Configuration?.Nodes ?? [])?.Name, ShowsEffectiveValues));
         else PrintText(result, output, errors);
         return result.Errors.Count == 0;
+    }
+
+    // A daemon starts with such a file, so that an upgrade or a restart stops no service. No new cluster should be built from it.
+    private static ConfigurationResult RefuseUnsafe(ConfigurationResult result)
+    {
+        var isRefused = result.Warnings.ToLookup(static each => each.Kind.Harm.Origin == HarmOrigin.Refused);
+        return isRefused.Contains(true) ? new(null, [.. result.Errors, .. isRefused[true]], [.. isRefused[false]]) : result;
     }
 
     private void PrintText(ConfigurationResult result, TextWriter output, TextWriter errors)

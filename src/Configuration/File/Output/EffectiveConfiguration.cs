@@ -63,8 +63,8 @@ public static class EffectiveConfiguration
             ["file"] = file,
             ["ok"] = result.Errors.Count == 0,
             ["self"] = self,
-            ["mistakes"] = ToJson(result.Errors),
-            ["warnings"] = ToJson(result.Warnings),
+            ["mistakes"] = new JsonArray([.. result.Errors.Select(ToJson)]),
+            ["warnings"] = new JsonArray([.. result.Warnings.Select(ToJson)]),
         };
         if (effective && result.Configuration is { } configuration)
         {
@@ -82,14 +82,19 @@ public static class EffectiveConfiguration
         return json.ToJsonString(RelaxedJsonOptions);
     }
 
-    private static JsonArray ToJson(IReadOnlyList<ConfigurationError> errors) => new([.. errors.Select(error => new JsonObject
+    private static JsonObject ToJson(ConfigurationError error)
     {
-        ["file"] = error.File,
-        ["line"] = error.Line,
-        ["column"] = error.Column,
-        ["path"] = error.Path,
-        ["text"] = error.Text,
-    })]);
+        var json = new JsonObject
+        {
+            ["file"] = error.File,
+            ["line"] = error.Line,
+            ["column"] = error.Column,
+            ["path"] = error.Path,
+            ["text"] = error.Text,
+        };
+        if (error is ConfigurationWarning { Kind: var kind }) (json["kind"], json["harm"]) = (kind.Name, kind.Harm.Name);
+        return json;
+    }
 
     private static JsonObject ToJson(NodeConfiguration node) => new()
     {

@@ -93,11 +93,11 @@ public static partial class SecretRedactor
     }
 
     /// <summary>Finds the first value that was copied from redacted output, and therefore lacks its password.</summary>
-    public static ConfigurationError? FindPlaceholder(string file, ReadOnlySpan<byte> content) =>
+    public static ConfigurationWarning? FindPlaceholder(string file, ReadOnlySpan<byte> content) =>
         content.IndexOf(Encoding.UTF8.GetBytes(Placeholder)) >= 0
         && FileSecrets.Classify(Decode(content))?.Find(static each => each.Span.Text.Contains(Placeholder)).Span is { } span
-            ? new ConfigurationError(
-                file, span.Line, 1, "",
+            ? new ConfigurationWarning(
+                WarningKind.LiteralSecret, file, span.Line, 1, "",
                 $"this line contains {Placeholder}, which mbr prints in place of a password. Write the password again. "
                 + "To change a file, use the file itself or mbr config edit, not the output of mbr config show.")
             : null;
@@ -125,7 +125,7 @@ public static partial class SecretRedactor
         var secrets = ListSecrets(FileSecrets.Classify(file)).ToLookup(static each => each.Line);
         return result with { Errors = [.. result.Errors.Select(Redact)], Warnings = [.. result.Warnings.Select(Redact)] };
 
-        ConfigurationError Redact(ConfigurationError error) => error with { Text = RedactQuotations(error.Text, secrets[error.Line]) };
+        T Redact<T>(T error) where T : ConfigurationError => error with { Text = RedactQuotations(error.Text, secrets[error.Line]) };
     }
 
     private static string Decode(ReadOnlySpan<byte> file) => Encoding.UTF8.GetString(file).TrimStart('\uFEFF').Replace('\t', ' ');

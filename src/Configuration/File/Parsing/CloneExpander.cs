@@ -106,7 +106,7 @@ internal sealed class CloneExpander
         if (clone.Capabilities is { IsAddress: true } or { RunsInClient: true })
             map.AddError("copies", $"is not valid for type {clone.Type}, which runs on one node at a time. Delete it.");
         if (clone is { FencesOnStopFailure: true, Exclusive: false })
-            map.AddWarning("on_stop_failure", "has no effect with copies: no other node waits for a copy to stop.");
+            map.AddWarning(WarningKind.NoEffect, "on_stop_failure", "has no effect with copies: no other node waits for a copy to stop.");
     }
 
     private void CheckRequiredCopies(ResourceSpec clone, YamlMapBinder map)

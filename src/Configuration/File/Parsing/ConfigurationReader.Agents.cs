@@ -26,7 +26,7 @@ public sealed partial class ConfigurationReader
             if (!_reportedHelperPrograms.Add(agent)) return;
             // This is only a warning. The same file is checked on many hosts, and a missing agent on one of them does not make the file
             // invalid.
-            map.AddWarning("agent", !queryResult.IsInstalled
+            map.AddWarning(WarningKind.MissingOnHost, "agent", !queryResult.IsInstalled
                 ? $"is {shown}, which is not installed on this host. "
                   + $"{(agent[0] == '/' ? "Copy it to each node." : $"On each node, run: apt install {FenceAgents.GetPackageName(agent)}")}"
                 : $"is {shown}, whose parameters could not be checked because it {queryResult.Problem}. "
@@ -88,7 +88,9 @@ public sealed partial class ConfigurationReader
         {
             var program = metadata.FindParameter(parameter) is { } declared ? device.GetParameter(parameter) ?? declared.Default : "";
             if (!program.StartsWith('/') || File.Exists(program) || !_reportedHelperPrograms.Add(program)) continue;
-            map.AddWarning("agent", $"is {Printable.Quote(device.Agent)}, which needs {Printable.Quote(program)}. "
+            map.AddWarning(
+                WarningKind.MissingOnHost, "agent",
+                $"is {Printable.Quote(device.Agent)}, which needs {Printable.Quote(program)}. "
                 + $"That program is not installed on this host. On each node, run: apt install {package}");
         }
     }

@@ -28,7 +28,7 @@ public sealed partial class ConfigurationReader
         if (tcp is not null && !TcpListenAddress.IsValid(tcp))
             map.AddError("tcp", $"is {Printable.Quote(tcp)}, but must be an address or network with a port. Example: 10.0.0.0/24:7801.");
         if (tcp is null && map.Find("tls") is not null && map.Find("login") is null)
-            map.AddWarning("tls", "has no effect without api.tcp: local clients use the Unix socket.");
+            map.AddWarning(WarningKind.NoEffect, "tls", "has no effect without api.tcp: local clients use the Unix socket.");
         return tcp;
     }
 
@@ -78,11 +78,11 @@ public sealed partial class ConfigurationReader
         }
         if (grants.Find(grant => grant.Kind == GranteeKind.Others && grant.Role > Role.App) is { } broadGrant)
             map.AddWarning(
-                RoleText.Format(broadGrant.Role),
+                WarningKind.OpenRole, RoleText.Format(broadGrant.Role),
                 $"includes others, so every local user may change the cluster. List specific users or groups instead.");
         if (!hasTcp && grants.Find(grant => grant.Kind == GranteeKind.Certificate) is { } unusedGrant)
             map.AddWarning(
-                RoleText.Format(unusedGrant.Role),
+                WarningKind.NoEffect, RoleText.Format(unusedGrant.Role),
                 $"lists {Printable.Escape(unusedGrant.Text)}, which has no effect without api.tcp, because the Unix socket does not use "
                 + $"certificates.");
         return grants;

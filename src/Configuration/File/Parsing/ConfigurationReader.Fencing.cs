@@ -197,13 +197,13 @@ public sealed partial class ConfigurationReader
         {
             var (with, without) = one.FencingLevels.Count > 0 ? (one.Name, other.Name) : (other.Name, one.Name);
             file.AddWarning(
-                "nodes",
+                WarningKind.FenceMissing, "nodes",
                 $"has a fence device for {Printable.Escape(with)} but none for {Printable.Escape(without)}. "
                 + $"Only {Printable.Escape(with)} can be fenced, even when it is the healthy node. Configure fence: for both nodes.");
         }
         if (!IsSelfFencingEffective(nodes, quorum) && nodes.Exists(static node => node.Watchdog is not null))
             file.AddWarning(
-                "nodes",
+                WarningKind.FenceMissing, "nodes",
                 "has a watchdog, but self-fencing does not work in quorum.mode two-node without a witness: "
                 + "an isolated node stays quorate and keeps feeding its watchdog. Add a witness, or configure fence: for both nodes.");
     }
@@ -235,7 +235,7 @@ public sealed partial class ConfigurationReader
         var names = Printable.Escape(FormatNodeNames(unfenced, nodes), 200);
         var those = unfenced.Length == 1 ? "that node" : "those nodes";
         map.AddWarning(
-            "exclusive",
+            WarningKind.FenceMissing, "exclusive",
             $"is true, but {names} {(unfenced.Length == 1 ? "has" : "have")} no fence device and no effective watchdog. "
             + $"If such a node fails, {resource.Name} stays blocked until you run mbr node confirm-down. "
             + (IsSelfFencingEffective(nodes, quorum)

@@ -144,7 +144,7 @@ public sealed partial class ConfigurationReader
             var at = location is YamlList list ? list.Items[link] : location;
             if (IPAddress.IsLoopback(address.Address) != IPAddress.IsLoopback(firstNodeAddress.Address))
                 _errors.AddWarning(
-                    at, $"nodes[{index}].links[{link}]",
+                    WarningKind.LinkAddresses, at, $"nodes[{index}].links[{link}]",
                     $"is {address}, but {Printable.Quote(first.Name)} uses {firstNodeAddress} on this link, "
                     + $"and only one of them is a loopback address. On separate hosts, these nodes cannot reach each other.");
             if (address.Address.AddressFamily == firstNodeAddress.Address.AddressFamily) continue;

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Globalization;
 using System.Net;
 using Membership.Grpc.Tls;
@@ -45,17 +46,25 @@ public sealed partial class ConfigurationReader
 
     private void WarnOfDefaultQuorum(YamlMapBinder file, List<NodeConfiguration> nodes)
     {
-        foreach (var (key, warning) in QuorumValidator.FindWarnings(QuorumConfiguration.Default.CreateOptions(nodes[0].Id, nodes)))
-            _errors.AddWarning(file.LocationOf("nodes"), key, warning);
+        foreach (var (risk, key, warning) in QuorumValidator.FindWarnings(QuorumConfiguration.Default.CreateOptions(nodes[0].Id, nodes)))
+            _errors.AddWarning(ToWarningKind(risk), file.LocationOf("nodes"), key, warning);
     }
 
     /// <summary>Reports inconsistent quorum settings, each at the source location of the key concerned.</summary>
     private void CheckQuorum(YamlMapBinder map, QuorumOptions options)
     {
         foreach (var (key, error) in QuorumValidator.FindErrors(options)) _errors.Add(FindSourceLocation(map, key), key, error);
-        foreach (var (key, warning) in QuorumValidator.FindWarnings(options))
-            _errors.AddWarning(FindSourceLocation(map, key), key, warning);
+        foreach (var (risk, key, warning) in QuorumValidator.FindWarnings(options))
+            _errors.AddWarning(ToWarningKind(risk), FindSourceLocation(map, key), key, warning);
     }
+
+    private static WarningKind ToWarningKind(QuorumRisk risk) => risk switch
+    {
+        QuorumRisk.NoEffect => WarningKind.NoEffect,
+        QuorumRisk.NoSpareVote => WarningKind.NoSpareVote,
+        QuorumRisk.TwoQuorums => WarningKind.TwoNode,
+        _ => throw new UnreachableException($"unknown risk: {risk}"),
+    };
 
     private static YamlNode FindSourceLocation(YamlMapBinder map, string key)
     {

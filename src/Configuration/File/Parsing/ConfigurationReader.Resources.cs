@@ -49,9 +49,11 @@ public sealed partial class ConfigurationReader
 
         foreach (var (spec, map) in resources.Where(static each => each.Spec.Grace is not null))
         {
-            if (timing.Grace == TimeSpan.Zero) map.AddWarning("grace", "has no effect while timing.grace is 0s.");
+            if (timing.Grace == TimeSpan.Zero) map.AddWarning(WarningKind.NoEffect, "grace", "has no effect while timing.grace is 0s.");
             else if (!spec.CanHaveGrace)
-                map.AddWarning("grace", "has no effect on addresses, balancers, consumers, exclusive resources and those with copies.");
+                map.AddWarning(
+                    WarningKind.NoEffect, "grace",
+                    "has no effect on addresses, balancers, consumers, exclusive resources and those with copies.");
         }
 
         ReplicationValidator.Check(resources, nodes, quorum.Mode == QuorumMode.TwoNode);
@@ -127,7 +129,7 @@ public sealed partial class ConfigurationReader
             FencesOnStopFailure = map.ReadWord("on_stop_failure", isExclusive ? "fence" : "block") == "fence",
         };
         if (resource is { FailsAlone: true, With: null })
-            map.AddWarning("critical", "has no effect without with: there is no group to move.");
+            map.AddWarning(WarningKind.NoEffect, "critical", "has no effect without with: there is no group to move.");
         return resource;
     }
 
@@ -163,7 +165,7 @@ public sealed partial class ConfigurationReader
         // With a witness there is no warning: the key may remain from when the two-node cluster had no witness, and the witness now
         // decides.
         else if (resource.ServesBothPartitions && quorum is { Mode: not QuorumMode.TwoNode, Witness: null })
-            map.AddWarning("split", "has no effect: both partitions can have quorum only in quorum.mode two-node.");
+            map.AddWarning(WarningKind.NoEffect, "split", "has no effect: both partitions can have quorum only in quorum.mode two-node.");
         if (quorum.Mode == QuorumMode.TwoNode && !resource.Exclusive && map.Find("split") is null
             && map.Find("exclusive") is null or YamlScalar { Flag: false })
             _errors.Add(
@@ -180,7 +182,7 @@ public sealed partial class ConfigurationReader
         const string After = "after ";
         if (map.ReadString("failback", Form, Remedy) is not { } text) return (Failback.Never, TimeSpan.Zero);
         if (text is not "never" && map.Find("prefer") is null)
-            map.AddWarning("failback", "has no effect without prefer: there is no preferred node to fail back to.");
+            map.AddWarning(WarningKind.NoEffect, "failback", "has no effect without prefer: there is no preferred node to fail back to.");
         if (text is "never") return (Failback.Never, TimeSpan.Zero);
         if (text is "always") return (Failback.Always, TimeSpan.Zero);
         var (min, max) = (TimeSpan.FromSeconds(1), TimeSpan.FromHours(24));

@@ -7,7 +7,7 @@ namespace Membership.Configuration;
 
 /// <summary>The result of parsing a configuration file: its errors and warnings, and the configuration if there are no errors.</summary>
 public sealed record ConfigurationResult(
-    ClusterConfiguration? Configuration, IReadOnlyList<ConfigurationError> Errors, IReadOnlyList<ConfigurationError> Warnings)
+    ClusterConfiguration? Configuration, IReadOnlyList<ConfigurationError> Errors, IReadOnlyList<ConfigurationWarning> Warnings)
 {
     /// <summary>The origin of a valid file that the running daemon has reloaded; otherwise null.</summary>
     public Quorum.FileOrigin? Origin { get; init; }
@@ -232,7 +232,7 @@ public sealed partial class ConfigurationReader
             map.AddError("page", $"is {Printable.Quote(page)}, but must be an address and port. Example: 127.0.0.1:7800.");
         else if (at is not null && !IPAddress.IsLoopback(at.Address))
             map.AddWarning(
-                "page",
+                WarningKind.OpenPage, "page",
                 $"is {at}, which is not a loopback address: anyone who can reach it can read metrics and health. "
                 + $"Use 127.0.0.1:{at.Port}, or restrict access to a management network.");
         return new ApiConfiguration(socket, tcp, at)

@@ -63,7 +63,9 @@ internal static class NodeAttributeReader
             if (!CheckExists(errors, nodes, name, value, path)) continue;
             var capacities = ReadCapacities(errors, nodes, name, value, path);
             if (capacities.Count > 0 && capacities.Values.Max() is var largest && amount > largest)
-                errors.AddWarning(value, path, $"is {amount}, but no node has more than {largest}, so the resource cannot start.");
+                errors.AddWarning(
+                    WarningKind.CannotServe, value, path,
+                    $"is {amount}, but no node has more than {largest}, so the resource cannot start.");
             if (amount > 0) needs.Add(new CapacityNeed(name, amount, capacities));
         }
 

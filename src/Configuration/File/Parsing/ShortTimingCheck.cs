@@ -15,7 +15,7 @@ internal static partial class ShortTimingCheck
         if (linkDown >= LinkDownTimeoutMin) return;
         if (configuration.Resources.FirstOrDefault(UsesCorosyncClient) is not { } client) return;
         file.AddWarning(
-            "timing",
+            WarningKind.ShortTiming, "timing",
             $"drops a node after {Units.Format(linkDown)} of silence. {Printable.Escape(client.ConfiguredName)} uses dlm or Pacemaker, "
             + "which get no grace and have that node fenced at once. Use timing: wan.");
     }

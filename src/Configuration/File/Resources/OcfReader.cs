@@ -89,7 +89,9 @@ internal sealed class OcfReader() : ResourceReader(Table)
     {
         var agent = ReadAgent(map);
         if (OcfParameters.NeedsTrustStop(agent) && map.Find("trust_stop") is null)
-            map.AddWarning("agent", $"is {agent}, which reports \"running\" after its stop, so every move blocks. Add trust_stop: true.");
+            map.AddWarning(
+                WarningKind.AgentParameter, "agent",
+                $"is {agent}, which reports \"running\" after its stop, so every move blocks. Add trust_stop: true.");
         var parameters = ReadNamedValues(map, "parameters", "Example: parameters: { configfile: /etc/nginx/nginx.conf }.");
         var secretFiles = ReadNamedValues(map, "secret_files", "Example: secret_files: { password: /etc/membership/db.secret }.");
         var shellParameters = ReadShellParameters(map, [.. parameters.Keys, .. secretFiles.Keys]);
@@ -180,7 +182,7 @@ internal sealed class OcfReader() : ResourceReader(Table)
         var isSecret = OcfParameters.IsSecret(parameter.Name, parameter.Value) && parameter.Value is not ("" or "true" or "false");
         if (isSecret)
             map.Errors.AddWarning(
-                parameter.At, parameter.Path,
+                WarningKind.AgentParameter, parameter.At, parameter.Path,
                 "looks like a secret. Everyone who may read the configuration or the cluster's state can see it. "
                 + $"Put it into a file with mode 0600, and use secret_files: {{ {parameter.Name}: FILE }}.");
         if (OcfParameters.FindShellCharacter(parameter.Value) is not { } character || shellParameters.Contains(parameter.Name)) return;

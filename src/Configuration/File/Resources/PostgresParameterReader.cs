@@ -30,7 +30,7 @@ internal static class PostgresParameterReader
         }
 
         if (values.ContainsKey("restart_after_crash"))
-            map.AddWarning("parameters", "has restart_after_crash, which the cluster keeps off. Delete the line.");
+            map.AddWarning(WarningKind.NoEffect, "parameters", "has restart_after_crash, which the cluster keeps off. Delete the line.");
         return values.Count == 0 ? null : values;
     }
 

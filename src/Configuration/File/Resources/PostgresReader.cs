@@ -152,11 +152,12 @@ internal sealed class PostgresReader() : ResourceReader(Table)
         var addresses = (map.Find("listen") as YamlScalar)?.Text.Split(',', StringSplitOptions.TrimEntries) ?? ["*"];
         if (addresses.Any(static each => each is "*" or "0.0.0.0" or "::")) return;
         if (addresses.All(static each => each == "localhost" || (IPAddress.TryParse(each, out var ip) && IPAddress.IsLoopback(ip))))
-            map.AddWarning("listen", "has only loopback addresses, so the other copies cannot replicate. Delete the line.");
+            map.AddWarning(
+                WarningKind.CannotServe, "listen", "has only loopback addresses, so the other copies cannot replicate. Delete the line.");
         else if (resources.FirstOrDefault(each => each.Capabilities.IsAddress && (each.With ?? each.WithSecondary) == database.Name)
             is { } address)
             map.AddWarning(
-                "listen",
+                WarningKind.CannotServe, "listen",
                 $"is a list of addresses, but PostgreSQL starts before {address.Name} is on its node, and then refuses that address's "
                 + "clients. Delete the line, or list the address and set the sysctl ip_nonlocal_bind on the nodes.");
     }

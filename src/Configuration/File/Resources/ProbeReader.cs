@@ -82,7 +82,8 @@ internal static class ProbeReader
                 "probes",
                 $"has {items.Count} commands, above the maximum of {ConfigurationLimits.HealthCommandsMax}. "
                 + "Combine several checks into one script.");
-        if (tolerance > 0 && items.Count == 0) resource.AddWarning("probe_tolerance", "has no effect without probes.");
+        if (tolerance > 0 && items.Count == 0)
+            resource.AddWarning(WarningKind.NoEffect, "probe_tolerance", "has no effect without probes.");
         List<string> probes = [];
         foreach (var (index, item) in items.Index())
         {

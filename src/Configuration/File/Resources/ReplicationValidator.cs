@@ -18,7 +18,7 @@ internal static class ReplicationValidator
             if (spec.ServesBothPartitions) map.AddError("split", "would allow two primaries, which split the data. Delete it.");
             if (isPair && spec.Capabilities.KeepsInSyncSet && nodes.Any(static node => node.FencingLevels.Count == 0))
                 map.AddWarning(
-                    "copies",
+                    WarningKind.FenceMissing, "copies",
                     "are on a pair without a witness and without fence devices on both nodes. If either node is lost, even the secondary, "
                     + "writes stop until you run mbr node confirm-down. Add a witness or fence devices.");
         }

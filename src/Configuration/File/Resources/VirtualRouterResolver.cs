@@ -125,7 +125,7 @@ internal sealed class VirtualRouterResolver
         var failover = 1.2 * ReplicationOptions.LeaseDurationFor(timing.LinkDownTimeout);
         if (failover.TotalMilliseconds > 2 * router.IntervalMs)
             entry.Map.AddWarning(
-                entry.Key,
+                WarningKind.RouterMismatch, entry.Key,
                 $"has an interval of {router.IntervalMs}ms, but a failover between nodes takes about {failover.TotalMilliseconds:0}ms, "
                 + "so a backup router may take over meanwhile. Use a longer interval on all routers, or a faster timing.");
         return router with

@@ -77,7 +77,7 @@ public sealed class YamlMapBinder
     public void AddError(string key, string text) => _errors.Add(LocationOf(key), PathOf(key), text);
 
     /// <summary>Reports a warning about a key's value.</summary>
-    public void AddWarning(string key, string text) => _errors.AddWarning(LocationOf(key), PathOf(key), text);
+    public void AddWarning(WarningKind kind, string key, string text) => _errors.AddWarning(kind, LocationOf(key), PathOf(key), text);
 
     /// <summary>Returns the value of a key like <see cref="Find"/>, and reports an error if the key is absent.</summary>
     public YamlNode? Require(string key, string remedy)

@@ -91,7 +91,7 @@ internal sealed class Doctor(CommandContext context, DoctorOptions options)
     /// <remarks>
     /// An exclusive resource without fencing is a valid choice, so that warning is only a note here, as in <c>mbr status</c>.
     /// </remarks>
-    public static DoctorFinding FromConfigurationWarning(ConfigurationError warning, string file) => new(
+    public static DoctorFinding FromConfigurationWarning(ConfigurationWarning warning, string file) => new(
         warning.File == file ? "configuration" : "key",
         warning.Path.Split('.') is [var section, .., "exclusive"] && section.StartsWith("resources", StringComparison.Ordinal)
             ? CheckState.Ok

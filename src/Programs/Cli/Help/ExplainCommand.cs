@@ -45,7 +45,9 @@ internal static class ExplainCommand
             PrintEntry(
                 "event", key, logEvent, error is null ? "" : $"\n  (for the unrelated error {error.Code}, run: mbr explain {error.Code})");
         else if (Find(ProblemKind.All.Select(DocumentationEntry.From), key.Split(':')[0]) is { } problem)
-            PrintEntry("problem", key.Split(':')[0], problem, "");
+            PrintEntry("problem", problem.Name, problem, $"\n  harm: {problem.Harm}");
+        else if (Find(WarningKind.All.Select(DocumentationEntry.From), key) is { } warning)
+            PrintEntry("warning", key, warning, $"\n  harm: {warning.Harm}");
         else if (error is not null)
             host.Out.WriteLine(
                 isJson
@@ -58,7 +60,7 @@ internal static class ExplainCommand
         void PrintEntry(string kind, string name, DocumentationEntry row, string suffix) => host.Out.WriteLine(isJson
             ? JsonText.Format(kind == "event"
                 ? new EventExplanationJson(name, row.Level, row.Meaning, row.Fix)
-                : new ProblemExplanationJson(name, row.Level, row.Meaning, row.Fix))
+                : new ProblemExplanationJson(name, row.Level, row.Meaning, row.Fix, row.Harm))
             : $"{kind} {name}: {row.Meaning}\n  level: {row.Level}{(row.Fix.Length > 0 ? $"\n  fix: {row.Fix}" : "")}{suffix}");
     }
 

@@ -25,7 +25,7 @@ internal sealed record EventExplanationJson(string Event, string Level, string S
 }
 
 /// <summary>The explanation of a kind of problem.</summary>
-internal sealed record ProblemExplanationJson(string Problem, string Level, string Sentence, string Fix) : IJsonDocument
+internal sealed record ProblemExplanationJson(string Problem, string Level, string Sentence, string Fix, string Harm) : IJsonDocument
 {
     JsonTypeInfo IJsonDocument.TypeInfo => HelpJsonContext.Default.ProblemExplanationJson;
 }

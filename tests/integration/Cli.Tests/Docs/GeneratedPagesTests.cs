@@ -44,9 +44,32 @@ public sealed class GeneratedPagesTests
     {
         var rows =
             from kind in ProblemKind.All.Select(DocumentationEntry.From)
-            select new[] { FormatAnchor(kind.Name), kind.Level, kind.Meaning, kind.Fix };
+            select new[] { FormatAnchor(kind.Name), kind.Level, kind.Harm, kind.Meaning, kind.Fix };
 
-        AssertCurrent("reference/problems.md", nameof(ProblemKind), FormatTable(["kind", "level", "meaning", "how to fix it"], rows));
+        AssertCurrent(
+            "reference/problems.md", nameof(ProblemKind), FormatTable(["kind", "level", "harm", "meaning", "how to fix it"], rows));
+    }
+
+    [Fact]
+    public void Warnings_are_current()
+    {
+        var rows = from kind in WarningKind.All select new[] { $"`{kind.Name}`", kind.Harm.Name, kind.Meaning };
+
+        AssertCurrent("reference/problems.md", nameof(WarningKind), FormatTable(["kind", "harm", "meaning"], rows));
+    }
+
+    [Fact]
+    public void Dangers_that_remain_are_current()
+    {
+        var rows =
+            from kind in ProblemKind.All.Select(static each => (each.Name, each.Harm))
+                .Union(WarningKind.All.Select(static each => (each.Name, each.Harm)))
+            where kind.Harm.IsGrave
+            orderby kind.Harm.Origin
+            group $"`{kind.Name}`" by kind.Harm into same
+            select new[] { string.Join(", ", same), same.Key.Name, $"{$"{same.Key.Origin}".ToLowerInvariant()}: {same.Key.Condition}" };
+
+        AssertCurrent("reference/guarantees.md", nameof(Harm), FormatTable(["problem or warning", "harm", "why it remains"], rows));
     }
 
     [Fact]

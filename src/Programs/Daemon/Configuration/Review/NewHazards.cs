@@ -15,7 +15,7 @@ internal static class NewHazards
         var fallback = file.Nodes
             .Where(node => loaded.FindNode(node.Id) is not { } before || PowerOutlets.FindUnconfirmedFallback(before) is null)
             .Select(PowerOutlets.FindUnconfirmedFallback).OfType<FenceFinding>().FirstOrDefault();
-        if (fallback is not null) return fallback.ToConfigurationError(file.FilePath);
+        if (fallback is not null) return fallback.ToWarning(file.FilePath);
 
         IReadOnlyList<ResourceSpec>[] present =
             [loaded.GetResourcesFor(state), [.. state.Resources.Where(static each => !each.IsRemoved).Select(static each => each.Spec)]];
