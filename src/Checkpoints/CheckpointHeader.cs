@@ -17,6 +17,7 @@ internal sealed record CheckpointHeader(
 
     private const byte RestoredFlag = 1;
     private const byte CreationsFlag = 2;
+    private const byte DeletedFlag = 4;
 
     /// <summary>Orders tables. Those with equal positions are equal.</summary>
     public (ulong Branch, ulong Era, ulong Author, ulong Step) Position => (Branch, Era, Author, Step);
@@ -26,6 +27,9 @@ internal sealed record CheckpointHeader(
 
     /// <summary>The ids of the latest creations, oldest first (C9). Empty before protocol version 7.</summary>
     public IReadOnlyList<ulong> Creations { get; init; } = [];
+
+    /// <summary>The tokens of deleted checkpoints (C10). Empty before protocol version 8.</summary>
+    public DeletedTokens Deleted { get; init; } = DeletedTokens.None;
 
     /// <summary>Whether clients may expect entries in the table.</summary>
     public bool IsUsed => Voters.Count > 0 || IsRestored;
@@ -44,9 +48,11 @@ internal sealed record CheckpointHeader(
         WriteVoters(writer, Voters);
         Grant.Write(writer);
         writer.WriteUInt64(LastVersion);
-        writer.WriteByte((byte)((IsRestored ? RestoredFlag : 0) | (Creations.Count > 0 ? CreationsFlag : 0)));
+        writer.WriteByte((byte)((IsRestored ? RestoredFlag : 0) | (Creations.Count > 0 ? CreationsFlag : 0)
+            | (Deleted.IsEmpty ? 0 : DeletedFlag)));
         if (Creations.Count > 0) writer.WriteUInt16((ushort)Creations.Count);
         for (var i = 0; i < Creations.Count; i++) writer.WriteUInt64(Creations[i]);
+        if (!Deleted.IsEmpty) Deleted.Write(writer);
     }
 
     public static CheckpointHeader Read(ref StateReader reader)
@@ -55,10 +61,11 @@ internal sealed record CheckpointHeader(
             reader.ReadUInt64(), reader.ReadUInt64(), reader.ReadUInt64(), reader.ReadUInt64(), ReadVoters(ref reader),
             WitnessGrantId.Read(ref reader), reader.ReadUInt64());
         var flags = reader.ReadByte();
-        if (flags > (RestoredFlag | CreationsFlag)) reader.MarkFailed();
+        if (flags > (RestoredFlag | CreationsFlag | DeletedFlag)) reader.MarkFailed();
         var creations = new ulong[(flags & CreationsFlag) == 0 ? 0 : reader.ReadCount(sizeof(ulong))];
         for (var i = 0; i < creations.Length; i++) creations[i] = reader.ReadUInt64();
-        return header with { IsRestored = (flags & RestoredFlag) != 0, Creations = creations };
+        var deleted = (flags & DeletedFlag) == 0 ? DeletedTokens.None : DeletedTokens.Read(ref reader);
+        return header with { IsRestored = (flags & RestoredFlag) != 0, Creations = creations, Deleted = deleted };
     }
 
     public static void WriteVoters(StateWriter writer, IReadOnlyList<RecordVoters> all)

@@ -5,7 +5,7 @@ using Membership.Totem;
 
 namespace Membership.Checkpoints;
 
-/// <summary>One node's part in keeping the checkpoints. docs/internals/protocol/checkpoints.md has the rules C1 to C9.</summary>
+/// <summary>One node's part in keeping the checkpoints. docs/internals/protocol/checkpoints.md has the rules C1 to C10.</summary>
 /// <remarks>It reads the other layers, and none of them waits for it. It sends and stores nothing until a client asks.</remarks>
 public sealed class CheckpointNode
 {
@@ -19,7 +19,7 @@ public sealed class CheckpointNode
     private readonly CheckpointCopy _copy;
     private readonly ICheckpointFacts _facts;
     private readonly ICheckpointEffects _effects;
-    private readonly PendingCheckpointRequests _requests = new();
+    private readonly PendingCheckpointRequests _requests;
     private View? _regularView;
     private CheckpointView? _view;
     private QuorumState? _settledQuorum;
@@ -29,8 +29,11 @@ public sealed class CheckpointNode
 
     /// <param name="stored">The table that an earlier incarnation last persisted, or null.</param>
     /// <param name="isDamaged">An earlier incarnation persisted a table that cannot be read.</param>
-    public CheckpointNode(ViewMember self, StoredCheckpoints? stored, bool isDamaged, ICheckpointFacts facts, ICheckpointEffects effects) =>
+    public CheckpointNode(ViewMember self, StoredCheckpoints? stored, bool isDamaged, ICheckpointFacts facts, ICheckpointEffects effects)
+    {
         (_self, _copy, _facts, _effects) = (self, new CheckpointCopy(stored, isDamaged), facts, effects);
+        _requests = new PendingCheckpointRequests(facts);
+    }
 
     /// <summary>True while a node that leaves could still be needed to move the table to the cluster's voters (C5).</summary>
     public bool AreVotersChanging => IsQuorumCurrent && FindClusterWait() is null && _view?.AreVotersChanging(Quorum) == true;

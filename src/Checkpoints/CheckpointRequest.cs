@@ -16,6 +16,9 @@ public enum CheckpointAction : byte
 /// <param name="Name">The checkpoint's name, or the prefix of a listing.</param>
 public sealed record CheckpointRequest(CheckpointAction Action, string Name)
 {
+    /// <summary>The standing shares a byte with the action.</summary>
+    private const int StandingShift = 4;
+
     public byte[] Value { get; init; } = [];
 
     /// <summary>The version to replace or delete; 0 if the checkpoint must not exist.</summary>
@@ -29,6 +32,9 @@ public sealed record CheckpointRequest(CheckpointAction Action, string Name)
     /// <summary>Identifies a creation that the table must remember (C9), or null. Only the sender's node sets it.</summary>
     internal ulong? CreationId { get; init; }
 
+    /// <summary>Only the sender's node sets it.</summary>
+    internal TokenStanding Standing { get; init; }
+
     internal bool IsChange => Action is CheckpointAction.Put or CheckpointAction.Delete;
 
     /// <summary>Returns the request with a <see cref="CreationId"/>, if it is a creation that the client may repeat.</summary>
@@ -38,7 +44,7 @@ public sealed record CheckpointRequest(CheckpointAction Action, string Name)
 
     internal void Write(StateWriter writer)
     {
-        writer.WriteByte((byte)Action);
+        writer.WriteByte((byte)((int)Action | ((int)Standing << StandingShift)));
         writer.WriteString(Name);
         writer.WriteBlob(Value);
         writer.WriteUInt64(ExpectedVersion);
@@ -47,12 +53,17 @@ public sealed record CheckpointRequest(CheckpointAction Action, string Name)
         if (CreationId is { } id) writer.WriteUInt64(id);
     }
 
-    internal static CheckpointRequest Read(ref StateReader reader) => new((CheckpointAction)reader.ReadByte(), reader.ReadString())
+    internal static CheckpointRequest Read(ref StateReader reader)
     {
-        Value = reader.ReadBlob().ToArray(),
-        ExpectedVersion = reader.ReadUInt64(),
-        Token = reader.ReadUInt64(),
-        WriteId = reader.ReadUInt64(),
-        CreationId = reader.IsComplete ? null : reader.ReadUInt64(),
-    };
+        var first = reader.ReadByte();
+        return new CheckpointRequest((CheckpointAction)(first & ((1 << StandingShift) - 1)), reader.ReadString())
+        {
+            Standing = (TokenStanding)(first >> StandingShift),
+            Value = reader.ReadBlob().ToArray(),
+            ExpectedVersion = reader.ReadUInt64(),
+            Token = reader.ReadUInt64(),
+            WriteId = reader.ReadUInt64(),
+            CreationId = reader.IsComplete ? null : reader.ReadUInt64(),
+        };
+    }
 }

@@ -70,6 +70,8 @@ public sealed class CheckpointTable
         if (request.ExpectedVersion != (current?.Version ?? 0)) return Answer(CheckpointOutcome.Conflict, found);
 
         var header = Header with { Step = Header.Step + 1, LastVersion = Header.LastVersion + 1 };
+        if (request.Action == CheckpointAction.Delete) header = header with { Deleted = Header.Deleted.After(request) };
+        else if (current is not { Token: > 0 } && IsFencedByDeletion(request)) return Answer(CheckpointOutcome.Fenced, []);
         CheckpointEntry[] written = request.Action == CheckpointAction.Put
             ? [new CheckpointEntry(request.Name, request.Value, header.LastVersion, request.Token) { WriteId = request.WriteId }]
             : [];
@@ -85,6 +87,12 @@ public sealed class CheckpointTable
         var table = new CheckpointTable(header, [.. _entries.AsSpan(0, at), .. written, .. _entries.AsSpan(at + found.Length)], bytes);
         return (table, new CheckpointResult(CheckpointOutcome.Done, written));
     }
+
+    /// <summary>Returns true if the write replaces an entry with a token, so that no deletion concerns it (C10).</summary>
+    internal bool ReplacesToken(CheckpointRequest write) => _entries.AsSpan().BinarySearch(new NameKey(write.Name)) is >= 0 and var index
+        && _entries[index].Token > 0 && _entries[index].Version == write.ExpectedVersion;
+
+    internal bool IsFencedByDeletion(CheckpointRequest write) => Header.Deleted.Fences(write, Header.Era);
 
     internal void Write(StateWriter writer)
     {

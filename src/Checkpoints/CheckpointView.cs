@@ -152,6 +152,10 @@ internal sealed class CheckpointView(ViewMember self, View view, CheckpointCopy 
         var table = copy.Table ?? CheckpointTable.CreateEmpty(era);
         if (table.Header is { IsRestored: true, WasAdopted: false }) table = table.ResumeFromBackup(era);
         if (isBlocked) table = table.AcceptLoss(era, RecordVoters.From(quorum));
+
+        // Both clear the tokens, and the lost writes may include deletions (C10).
+        if (quorum.ProtocolVersion >= ProtocolFeatures.DeletedTokens && (isBlocked || copy.Table is { Header.WasAdopted: false }))
+            table = table.WithHeader(table.Header with { Deleted = DeletedTokens.Before(era) });
         _transfer.Begin(
             table.WithHeader(table.Header with { Era = era, Author = self.Incarnation, Step = 0 }),
             withEntries: Evidence.Reports.Values.Any(report => report.Header?.Position != table.Header.Position));

@@ -4,7 +4,7 @@ using Membership.Quorum;
 namespace Membership.Checkpoints;
 
 /// <summary>The requests of this node's clients, from their arrival until the disks allow an answer (C2).</summary>
-internal sealed class PendingCheckpointRequests
+internal sealed class PendingCheckpointRequests(ICheckpointFacts facts)
 {
     private const int CountMax = 4096;
 
@@ -56,9 +56,15 @@ internal sealed class PendingCheckpointRequests
             }
 
             if (!(view.IsServing || isUnused) || _undeliveredCount >= UndeliveredMax) return;
+            if (FindStanding(next.Request, view.Table, quorum) is not { } standing)
+            {
+                _unsent.Dequeue().Fail(new CheckpointWait(CheckpointWaitReason.ViewChange, []));
+                continue;
+            }
+
             next.MayHaveEffect |= next.Request.IsChange;
             _sent.Enqueue(_unsent.Dequeue());
-            Send(view, next.Number, next.Request.IdentifyCreation());
+            Send(view, next.Number, next.Request.IdentifyCreation() with { Standing = standing });
         }
     }
 
@@ -94,6 +100,16 @@ internal sealed class PendingCheckpointRequests
     public void FailUntil(Instant deadline, CheckpointWait wait)
     {
         while (Count > 0 && NextDeadline <= deadline) TakeOldest().Fail(wait);
+    }
+
+    /// <summary>Returns null if the answer to the request depends on holders that are not known now.</summary>
+    /// <remarks>The end of a hold on this node is queued behind the request, so the standing is still true at its delivery.</remarks>
+    private TokenStanding? FindStanding(CheckpointRequest request, CheckpointTable? table, QuorumState quorum)
+    {
+        if (request.Token == 0 || quorum.ProtocolVersion < ProtocolFeatures.DeletedTokens) return TokenStanding.Unchecked;
+        if (request.Action != CheckpointAction.Put || table is null || table.ReplacesToken(request)) return TokenStanding.Unheld;
+        return facts.FindStanding(request.Name, request.Token)
+            ?? (table.IsFencedByDeletion(request with { Standing = TokenStanding.Unheld }) ? null : TokenStanding.Unheld);
     }
 
     private void Send(CheckpointView view, ulong number, CheckpointRequest request)

@@ -102,6 +102,13 @@ public sealed partial class LockNode : ISnapshotReplicatedTable
     /// <inheritdoc cref="LockQueue.FindOtherSlotCount"/>
     public int? FindOtherSlotCount(string name, int slots) => _table.Find(name)?.FindOtherSlotCount(slots);
 
+    /// <summary>Returns true if a present holder of the lock has the fencing token.</summary>
+    public bool IsHeldWithToken(string name, ulong token) => _table.Find(name) is { } queue && LockTable.IsHeldWithToken(queue, token);
+
+    /// <summary>Returns true if a present holder of any lock has the token. A table that is too large is not searched.</summary>
+    public bool IsAnyHeldWithToken(ulong token) =>
+        _table.EntryCount <= _table.LocksPerStepMax && _table.Queues.Any(queue => LockTable.IsHeldWithToken(queue, token));
+
     bool IReplicatedTable.IsUnused => _sessions.Count == 0 && _table.IsEmpty && _longLeases.IsEmpty;
 
     IReadOnlyCollection<NodeId> IReplicatedTable.ConfirmedDown => _resources.ConfirmedDown;

@@ -63,6 +63,17 @@ internal sealed partial class LockTable
 
     public LockQueue? Find(string name) => _queues.TryGetValue(new LockQueue(name), out var queue) ? queue : null;
 
+    /// <summary>Returns true if the token is one of those that a present holder of the lock derives from its grant.</summary>
+    public static bool IsHeldWithToken(LockQueue queue, ulong token)
+    {
+        for (var holder = queue.Holders.First; holder is not null; holder = holder.Next)
+        {
+            if (holder.FencingToken != 0 && holder.FencingToken >> AcquisitionCountBits == token >> AcquisitionCountBits) return true;
+        }
+
+        return false;
+    }
+
     /// <summary>Returns a session's entry with the given request number, or null if there is none.</summary>
     public LockEntry? Find(SessionId session, ulong request) =>
         _owners.TryGetValue(session, out var owner) ? owner.Locks.GetValueOrDefault(request) : null;

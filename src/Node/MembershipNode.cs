@@ -126,7 +126,7 @@ public sealed partial class MembershipNode : IDisposable
             start.Totem.Self, _links, _totem, _quorum, _groups, _tables, start.Totem.Nodes, start.DecisionRecorder,
             start.PersistedTables);
         _links.QuorumMargin = _wiring;
-        var adapter = new CheckpointAdapter(_wiring, _resources);
+        var adapter = new CheckpointAdapter(_wiring, _resources, _locks);
         _wiring.Checkpoints = Checkpoints = new CheckpointNode(
             new ViewMember(start.Totem.Self, start.Incarnation.ShortId), start.Checkpoints, start.AreCheckpointsDamaged, adapter, adapter);
         SetStallThresholds(start.Totem);

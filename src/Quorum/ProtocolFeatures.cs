@@ -18,6 +18,9 @@ public static class ProtocolFeatures
     /// <summary>An exclusive grant that the table had written off is superseded by any later one, even if that has ended too.</summary>
     public const uint WrittenOffGrants = ProtocolVersions.V8;
 
+    /// <summary>The token of a deleted checkpoint still fences earlier holders.</summary>
+    public const uint DeletedTokens = ProtocolVersions.V8;
+
     /// <summary>A node without <c>off_within</c> has a time that suffices for the usual fence agents.</summary>
     public const uint SafeOffWithin = ProtocolVersions.V8;
 

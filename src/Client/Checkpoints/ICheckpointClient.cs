@@ -23,7 +23,7 @@ public interface ICheckpointClient
     Task<Checkpoint> PutAsync(
         string name, ReadOnlyMemory<byte> value, ulong expectedVersion, ulong token = 0, CancellationToken cancellationToken = default);
 
-    /// <summary>Deletes a checkpoint. Its token is deleted too, so earlier holders are no longer fenced.</summary>
+    /// <summary>Deletes a checkpoint. A holder with an earlier token cannot create it again.</summary>
     /// <param name="name">The name.</param>
     /// <param name="expectedVersion">The current version.</param>
     /// <param name="token">A fencing token, which must be at least the stored one.</param>

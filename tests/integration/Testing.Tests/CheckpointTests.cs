@@ -53,6 +53,36 @@ public sealed class CheckpointTests
     }
 
     [Fact]
+    public async Task Deletions_fence_a_former_holder_and_no_present_one()
+    {
+        await using var cluster = await TestCluster.StartAsync(1);
+        var (locks, checkpoints) = (cluster.Client(1).Locks, cluster.Client(1).Checkpoints);
+        await using var leader = await locks.AcquireAsync("leader");
+        var former = await locks.AcquireAsync("orders");
+        await former.OpenCheckpointAsync();
+        await former.DisposeAsync();
+
+        // This is what mbr checkpoint prune does.
+        var left = Assert.Single(await checkpoints.ListAsync());
+        await checkpoints.DeleteAsync(left.Name, left.Version, left.Token);
+        var other = cluster.NewClient(1).Locks;
+        await using var successor = await other.AcquireAsync("orders");
+        await AssertFailsAsync(CheckpointError.Fenced, checkpoints.PutAsync("orders", One, 0, left.Token));
+
+        // More deletions than the table remembers by name.
+        for (var job = 0; job < 40; job++)
+        {
+            await using var held = await other.AcquireAsync($"job-{job}");
+            await (await held.OpenCheckpointAsync()).DeleteAsync();
+        }
+
+        await AssertFailsAsync(CheckpointError.Fenced, checkpoints.PutAsync("orders", One, 0, left.Token));
+        await (await successor.OpenCheckpointAsync()).DeleteAsync();
+        await successor.OpenCheckpointAsync();
+        Assert.Equal(leader.FencingToken, (await checkpoints.PutAsync("progress", One, 0, leader.FencingToken)).Token);
+    }
+
+    [Fact]
     public async Task A_write_outlasts_a_view_change()
     {
         await using var cluster = await TestCluster.StartAsync(3);

@@ -84,7 +84,7 @@ class AsyncClient(ClientBase):
         return await core.engine.call_async(lambda: _checkpoint_calls.put(core.transport, name, value, expected_version, token))
 
     async def delete_checkpoint(self, name: str, *, expected_version: int, token: int = 0) -> None:
-        """Deletes a checkpoint with its token. Needs the current version and at least the stored token."""
+        """Deletes a checkpoint; earlier holders stay fenced. Needs the current version and at least the stored token."""
         core = self._settings.get_core()
         await core.engine.call_async(lambda: _checkpoint_calls.delete(core.transport, name, expected_version, token))
 

@@ -97,7 +97,7 @@ class Client(ClientBase):
         return core.engine.call(lambda: _checkpoint_calls.put(core.transport, name, value, expected_version, token))
 
     def delete_checkpoint(self, name: str, *, expected_version: int, token: int = 0) -> None:
-        """Deletes a checkpoint with its token. Needs the current version and at least the stored token."""
+        """Deletes a checkpoint; earlier holders stay fenced. Needs the current version and at least the stored token."""
         core = self._settings.get_core()
         core.engine.call(lambda: _checkpoint_calls.delete(core.transport, name, expected_version, token))
 

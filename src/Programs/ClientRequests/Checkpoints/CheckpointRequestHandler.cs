@@ -81,6 +81,10 @@ public abstract class CheckpointRequestHandler : CheckpointService.CheckpointSer
 
     private static RpcException DescribeRefusal(CheckpointRequest request, CheckpointResult result) => result.Outcome switch
     {
+        CheckpointOutcome.Fenced when result.Entries is [] => RichError.Of(
+            StatusCode.FailedPrecondition, "CHECKPOINT_FENCED",
+            $"token {request.Token} is outdated, because checkpoint {request.Name} may have been deleted or restored since it was issued.")
+            .ToException(),
         CheckpointOutcome.Fenced => RichError.Of(
             StatusCode.FailedPrecondition, "CHECKPOINT_FENCED",
             $"checkpoint {request.Name} has token {result.Entries[0].Token}, which is higher than {request.Token}.").ToException(),

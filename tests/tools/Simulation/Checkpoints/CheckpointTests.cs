@@ -55,6 +55,52 @@ public sealed class CheckpointTests
 
     [Theory]
     [InlineData(0)]
+    [InlineData(DeletedTokens.LatestMax)]
+    public void A_fenced_holder_cannot_recreate_a_deleted_checkpoint(int laterDeletions)
+    {
+        const ulong Fenced = 5UL << 40;
+        Start(Three);
+        CreateAndDelete("a", Fenced + 1);
+        for (var other = 0; other < laterDeletions; other++) CreateAndDelete($"{other}", 7);
+        _cluster.CutPower();
+        Then(_cluster.StartAll);
+
+        Assert.Equal(CheckpointOutcome.Fenced, Create("a", Fenced).Outcome);
+        Assert.InRange(Hosts[0].CheckpointsOnDisk?.Table.Header.Deleted.Latest.Count ?? 0, 1, DeletedTokens.LatestMax);
+
+        // A writer without a lock opens no way for it.
+        var unlocked = Assert.Single(Create("a", 0).Entries);
+        var write = new CheckpointRequest(CheckpointAction.Put, "a") { ExpectedVersion = unlocked.Version, Token = Fenced };
+        Assert.Equal(CheckpointOutcome.Fenced, CheckpointCluster.Ask(_cluster.World, Hosts[0], write).Outcome);
+        Assert.Equal(CheckpointOutcome.Done, CheckpointCluster.Ask(_cluster.World, Hosts[0], write with { Token = Fenced + 2 }).Outcome);
+    }
+
+    [Fact]
+    public void An_applications_own_tokens_are_compared_only_within_one_name()
+    {
+        Start(Three);
+        for (var other = 0; other <= DeletedTokens.LatestMax; other++) CreateAndDelete($"{other}", 7);
+
+        Assert.Equal(CheckpointOutcome.Fenced, Create("1", 6).Outcome);
+        Assert.Equal(CheckpointOutcome.Done, Create("1", 7).Outcome);
+        Assert.Equal(CheckpointOutcome.Done, Create("a", 6).Outcome);
+    }
+
+    [Fact]
+    public void A_holder_from_before_a_restore_can_write_no_checkpoint()
+    {
+        const ulong Fenced = (1UL << 32) + 1024;
+        _cluster = new CheckpointCluster(new SimulatedClusterOptions { NodeCount = 3, Quorum = Three });
+        for (var host = 0; host < 3; host++) Restore(host, 9, 1);
+        Then(_cluster.StartAll);
+
+        var write = new CheckpointRequest(CheckpointAction.Put, "a") { ExpectedVersion = Get(0).Entries[0].Version, Token = Fenced };
+        Assert.Equal(CheckpointOutcome.Fenced, CheckpointCluster.Ask(_cluster.World, Hosts[0], write).Outcome);
+        Assert.Equal(CheckpointOutcome.Fenced, Create("deleted", Fenced).Outcome);
+    }
+
+    [Theory]
+    [InlineData(0)]
     [InlineData(1)]
     public void The_survivor_of_a_pair_with_a_witness_continues_and_can_restart(int survivor)
     {
@@ -267,6 +313,16 @@ public sealed class CheckpointTests
 
         Assert.True(AcceptLoss(0).IsLossAccepted);
         Assert.Equal(9, Read(1));
+    }
+
+    private CheckpointResult Create(string name, ulong token) =>
+        CheckpointCluster.Ask(_cluster.World, Hosts[0], new CheckpointRequest(CheckpointAction.Put, name) { Token = token });
+
+    private void CreateAndDelete(string name, ulong token)
+    {
+        var version = Assert.Single(Create(name, token).Entries).Version;
+        var deletion = new CheckpointRequest(CheckpointAction.Delete, name) { ExpectedVersion = version, Token = token };
+        Assert.Equal(CheckpointOutcome.Done, CheckpointCluster.Ask(_cluster.World, Hosts[1], deletion).Outcome);
     }
 
     private void Restore(int host, byte value, ulong version)

@@ -33,6 +33,8 @@ public sealed class RefusalTests : ICheckpointFacts, ICheckpointEffects
 
     public IReadOnlyCollection<NodeId>? ConfirmedDown => null;
 
+    public TokenStanding? FindStanding(string name, ulong token) => TokenStanding.Unheld;
+
     [Fact]
     public void A_change_needs_no_safe_message_but_its_refusal_does()
     {
