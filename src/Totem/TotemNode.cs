@@ -243,7 +243,8 @@ public sealed partial class TotemNode
     /// <summary>
     /// The number of ring sequence numbers reserved on disk at a time. The next block is requested when half a block remains.
     /// </summary>
-    public const ulong RingSequenceBlockSize = 1024;
+    /// <remarks>A crash skips the rest of a block. Half a block must cover the eras that a few grants of a witness skip.</remarks>
+    public const ulong RingSequenceBlockSize = 128;
 
     private void EnsureRingSequenceReserved(ITotemEffects effects)
     {

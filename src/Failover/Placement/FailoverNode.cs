@@ -518,7 +518,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
             FencingRequests = _fencingRequests.Latest,
             Copies = _copies.Reports,
             Records = Table.RememberRecords(_context.Self),
-            Commands = Table.State.History.Commands,
+            Commands = Table.State.History.ListMergeable(),
             Extensions = Table.GetLeaseExtensions(_context.Self),
         }.Write(writer);
 

@@ -14,10 +14,14 @@ internal sealed record RecordedCommand(LogPosition Position, Operation Command)
     {
         Operation.ResourceCommand { Action: ResourceAction.Start or ResourceAction.Stop } command => $"run {command.Name}",
         Operation.ResourceCommand { Action: ResourceAction.Hold or ResourceAction.Release } command => $"hold {command.Name}",
+        Operation.ResourceCommand { Action: ResourceAction.Move } command when IsRestored => $"move {command.Name}",
         Operation.ServerCommand command => $"{(command.SetsWeight ? "weight" : "mode")} {command.Name} {command.Intent.Server}",
         Operation.Standby standby => $"standby {standby.Node}",
         _ => null,
     };
+
+    /// <summary>The command comes from a backup. See <see cref="RestoredTable"/>.</summary>
+    public bool IsRestored => Position.Era == 0;
 
     /// <summary>The instance that the command concerns, or null if it concerns a node.</summary>
     public string? Instance => (Command as Operation.ResourceCommand)?.Name ?? (Command as Operation.ServerCommand)?.Name;

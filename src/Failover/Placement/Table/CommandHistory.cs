@@ -45,6 +45,9 @@ internal sealed class CommandHistory
     public List<RecordedCommand> Merge(IEnumerable<RecordedCommand> others) =>
         [.. others.Where(TryAdd).ToList().Where(command => _latest[command.Subject!] == command)];   // not null: it was added
 
+    /// <summary>Returns the commands for other histories. Those of a backup could undo later ones that have been forgotten.</summary>
+    public List<RecordedCommand> ListMergeable() => [.. Commands.Where(static command => !command.IsRestored)];
+
     /// <summary>Returns the commands for instances that the configuration lacks. They come from a history with a newer file.</summary>
     public List<RecordedCommand> ListUnconfigured(InstanceCatalog catalog) =>
         [.. Commands.Where(command => command.Instance is { } name && catalog.Find(name) is not { Activity.IsRemoved: false })];

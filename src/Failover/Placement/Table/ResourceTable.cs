@@ -180,6 +180,7 @@ internal sealed class ResourceTable(TableState state, Dictionary<ulong, IReadOnl
         // The commands for an instance end with it, so that a later one with the same name does not get them.
         state.History.Forget(state.History.ListUnconfigured(Catalog).Except(waiting));
         foreach (var command in waiting) new OperationDispatcher(state).ApplyMerged(command);
+        state.History.Forget(waiting.Where(static each => each.Command is Operation.ResourceCommand { Action: ResourceAction.Move }));
     }
 
     /// <summary>Returns all instances in table order, as they concern one node.</summary>

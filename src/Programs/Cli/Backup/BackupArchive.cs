@@ -14,12 +14,13 @@ internal static class BackupArchive
 
     private const string ManifestName = "membership-backup.json";
     private const string CheckpointsName = "checkpoints.json";
+    private const string CommandsName = "commands.json";
     private const string SecretsPrefix = "secrets/";
 
     /// <summary>Several times what a managed configuration, the keys and all checkpoints can take.</summary>
     private const int BytesMax = 16 * 1024 * 1024;
 
-    /// <summary>Creates the file with mode 0600, or replaces an earlier backup. A crash leaves the old file or the new one.</summary>
+    /// <summary>Creates the file with mode 0600, or replaces a backup that is not fuller. A crash leaves one of the two.</summary>
     public static void Write(string file, ClusterBackup backup)
     {
         var archive = Pack(backup);
@@ -27,6 +28,8 @@ internal static class BackupArchive
         {
             if (archive.Length > BytesMax) throw new IOException($"the backup would exceed {BytesMax / 1024 / 1024} MiB");
             if (!MayReplace(file)) throw new IOException("it exists, and is not an earlier backup");
+            if (ReadEarlier(file) is { } earlier && backup.FindLoss(earlier) is { } loss)
+                throw new CliException(ErrorCatalogue.BackupIsPoorer, ("file", file), ("loss", loss));
             new AtomicFile(file, Durability.PowerLoss)
             {
                 Mode = NewFile.SecretMode,
@@ -43,10 +46,7 @@ internal static class BackupArchive
     {
         try
         {
-            using var stream = File.OpenRead(file);
-            var bytes = new byte[BytesMax + 1];
-            var length = stream.ReadAtLeast(bytes, bytes.Length, throwOnEndOfStream: false);
-            return length <= BytesMax ? Unpack(bytes[..length]) : throw new InvalidDataException("it is too large");
+            return Load(file);
         }
         catch (InvalidDataException error)
         {
@@ -68,6 +68,8 @@ internal static class BackupArchive
             [CheckpointsName] =
                 JsonSerializer.SerializeToUtf8Bytes([.. backup.Checkpoints], BackupJsonContext.Default.SavedCheckpointArray),
         };
+        if (backup.Commands is { } commands)
+            files.Add(CommandsName, JsonSerializer.SerializeToUtf8Bytes(commands, BackupJsonContext.Default.SavedCommands));
         foreach (var (name, secret) in backup.Files.Secrets) files.Add(SecretsPrefix + name, secret);
         return ChecksummedTar.Pack(files, backup.Manifest.Created);
     }
@@ -77,12 +79,15 @@ internal static class BackupArchive
     {
         var files = ChecksummedTar.Unpack(archive);
         var manifest = Parse(ManifestName, BackupJsonContext.Default.BackupManifest);
-        if (manifest.Format != BackupManifest.CurrentFormat)
+        if (manifest.Format is < BackupManifest.OldestFormat or > BackupManifest.CurrentFormat)
             throw new InvalidDataException($"this release cannot read its format, which release {manifest.Release} has written");
         var (configuration, keys) = (Take(ConfigurationName), Take(KeysName));
         var checkpoints = Parse(CheckpointsName, BackupJsonContext.Default.SavedCheckpointArray);
+        var commands = files.ContainsKey(CommandsName) ? Parse(CommandsName, BackupJsonContext.Default.SavedCommands) : null;
+        if (commands?.Resources.Any(static each => each is null || each.Servers.Any(static server => server is null)) == true)
+            throw new InvalidDataException($"its entry {CommandsName} is invalid");
         var secrets = files.ToDictionary(static file => GetSecretName(file.Key), static file => file.Value);
-        var backup = new ClusterBackup(manifest, new BundleContent(configuration, secrets), keys, checkpoints);
+        var backup = new ClusterBackup(manifest, new BundleContent(configuration, secrets), keys, checkpoints) { Commands = commands };
         return checkpoints.Any(static each => each is null) || backup.EncodeCheckpoints() is null
             ? throw new InvalidDataException($"its entry {CheckpointsName} is invalid")
             : backup;
@@ -100,6 +105,27 @@ internal static class BackupArchive
             {
                 throw new InvalidDataException($"its entry {name} is invalid", error);
             }
+        }
+    }
+
+    private static ClusterBackup Load(string file)
+    {
+        using var stream = File.OpenRead(file);
+        var bytes = new byte[BytesMax + 1];
+        var length = stream.ReadAtLeast(bytes, bytes.Length, throwOnEndOfStream: false);
+        return length <= BytesMax ? Unpack(bytes[..length]) : throw new InvalidDataException("it is too large");
+    }
+
+    /// <summary>Returns null if there is no file, or if nothing could be restored from it.</summary>
+    private static ClusterBackup? ReadEarlier(string file)
+    {
+        try
+        {
+            return File.Exists(file) ? Load(file) : null;
+        }
+        catch (InvalidDataException)
+        {
+            return null;
         }
     }
 

@@ -16,12 +16,15 @@ internal static class BackupCommand
     /// <summary>Builds the command.</summary>
     public static Command Create(CliHost host)
     {
-        var target = new Argument<string>("FILE") { Description = "The tar archive to write. An earlier backup is replaced." };
+        var target = new Argument<string>("FILE")
+        {
+            Description = "The tar archive to write. An earlier backup is replaced, unless it has parts that the new one leaves out.",
+        };
         var withoutCheckpoints = new Option<bool>("--without-checkpoints")
         {
-            Description = "Leave out the checkpoints, which cannot be read without quorum.",
+            Description = "Leave out the checkpoints. This works without quorum, and then leaves out stops, holds and standby too.",
         };
-        var command = new Command("backup", "Save the configuration, the secret files, the cluster key and the checkpoints in one file.")
+        var command = new Command("backup", "Save the configuration, secret files, cluster key, operator commands and checkpoints.")
         {
             target, withoutCheckpoints,
         };
@@ -32,16 +35,29 @@ internal static class BackupCommand
             var state = await client.GetStateAsync(cancellationToken);
             var files = await ReadFilesAsync(client, state, cancellationToken);
             var configuration = Parse(state.File, files.File);
-            var checkpoints = parse.GetValue(withoutCheckpoints) ? [] : await ReadCheckpointsAsync(context, cancellationToken);
+            await using var daemon = await context.ConnectAsync(cancellationToken);
+            var checkpoints = parse.GetValue(withoutCheckpoints) ? null : await ReadCheckpointsAsync(daemon, cancellationToken);
+            var table = await daemon.Resources.ListAsync(cancellationToken);
+            if (!table.Quorate && !parse.GetValue(withoutCheckpoints))
+                throw new CliException(ErrorCatalogue.BackupLacksCheckpoints, ("detail", "the membership is changing"));
+            var era = (uint)Math.Max(table.Era, (await daemon.GetStatusAsync(cancellationToken)).View?.Number ?? 0);
             var manifest = new BackupManifest(
                 BackupManifest.CurrentFormat, VersionCommand.CurrentVersion, configuration.ClusterName, host.Time.GetUtcNow(),
                 state.Managed);
             var keys = await client.ReadKeysAsync(cancellationToken);
-            BackupArchive.Write(file, new ClusterBackup(manifest, files, keys, checkpoints));
+            var backup = new ClusterBackup(manifest with { Era = era }, files, keys, checkpoints ?? [])
+            {
+                Commands = table.Quorate ? CommandCollector.Collect(table) : null,
+                OmitsCheckpoints = checkpoints is null,
+            };
+            BackupArchive.Write(file, backup);
             context.WriteResult(
-                () => new WrittenBackupJson(file, manifest.Cluster, files.Secrets.Keys.Order(StringComparer.Ordinal), checkpoints.Length),
+                () => new WrittenBackupJson(
+                    file, manifest.Cluster, files.Secrets.Keys.Order(StringComparer.Ordinal), backup.Checkpoints.Count, table.Quorate),
                 $"wrote {file} (mode 0600): the configuration and the key of {manifest.Cluster}, "
-                + $"{Plural.Format(files.Secrets.Count, "secret file")} and {Plural.Format(checkpoints.Length, "checkpoint")}");
+                + $"{Plural.Format(files.Secrets.Count, "secret file")} and {Plural.Format(backup.Checkpoints.Count, "checkpoint")}");
+            if (!table.Quorate)
+                context.ReportProgress("stops, holds and standby are unknown without quorum, so a restore puts every resource on hold");
             return ExitCode.Ok;
         });
     }
@@ -94,9 +110,9 @@ internal static class BackupCommand
         SetupReports.Fail($"{error.Location} {error.Text.TrimEnd('.')}", "correct the file, because no cluster could be restored from it");
 
     /// <summary>Reads all checkpoints at one instant, except for the lists of replicas, which are in-sync records.</summary>
-    private static async Task<SavedCheckpoint[]> ReadCheckpointsAsync(CommandContext context, CancellationToken cancellationToken)
+    /// <returns>Null if no member knows of a checkpoint, but a node is absent.</returns>
+    private static async Task<SavedCheckpoint[]?> ReadCheckpointsAsync(MembershipClient daemon, CancellationToken cancellationToken)
     {
-        await using var daemon = await context.ConnectAsync(cancellationToken);
         try
         {
             return
@@ -109,7 +125,7 @@ internal static class BackupCommand
         catch (CheckpointException failure)
         {
             // A cluster that has never written a checkpoint refuses to read them while any node is absent.
-            if ((failure.InnerException as MembershipException)?.Metadata.GetValueOrDefault("unused") == "true") return [];
+            if ((failure.InnerException as MembershipException)?.Metadata.GetValueOrDefault("unused") == "true") return null;
             throw new CliException(ErrorCatalogue.BackupLacksCheckpoints, failure, ("detail", failure.Message.TrimEnd('.')));
         }
     }

@@ -1,5 +1,6 @@
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
+using Membership.Configuration;
 
 namespace Membership.Cli.Backup;
 
@@ -9,10 +10,11 @@ namespace Membership.Cli.Backup;
 /// <param name="Managed">Whether the restored nodes are managed.</param>
 internal sealed record BackupManifest(int Format, string Release, string Cluster, DateTimeOffset Created, bool Managed)
 {
-    public const int CurrentFormat = 1;
+    public const int OldestFormat = 1;
+    public const int CurrentFormat = 2;
 
-    /// <summary>Format 1 requires this field. It is only written: a restored configuration is always closed to other users.</summary>
-    public bool Private { get; } = true;
+    /// <summary>The era from which the cluster derived its fencing tokens. 0 in format 1.</summary>
+    public uint Era { get; init; }
 }
 
 /// <summary>A checkpoint in a backup.</summary>
@@ -23,15 +25,19 @@ internal sealed record SavedCheckpoint(
     [property: JsonNumberHandling(JsonNumberHandling.AllowReadingFromString | JsonNumberHandling.WriteAsString)] ulong Version);
 
 /// <summary>The output of <c>mbr cluster backup</c>.</summary>
-internal sealed record WrittenBackupJson(string File, string Cluster, IEnumerable<string> Secrets, int Checkpoints) : IJsonDocument
+/// <param name="Commands">Whether the backup has the operator commands.</param>
+internal sealed record WrittenBackupJson(string File, string Cluster, IEnumerable<string> Secrets, int Checkpoints, bool Commands)
+    : IJsonDocument
 {
     JsonTypeInfo IJsonDocument.TypeInfo => BackupJsonContext.Default.WrittenBackupJson;
 }
 
 /// <summary>The output of <c>mbr cluster restore</c>.</summary>
 /// <param name="Created">When the backup was made.</param>
+/// <param name="HeldForReview">The resources that are on hold because the backup does not show whether they should run.</param>
 internal sealed record RestoredNodeJson(
-    string Cluster, string Node, string Configuration, DateTimeOffset Created, int Checkpoints, bool Started) : IJsonDocument
+    string Cluster, string Node, string Configuration, DateTimeOffset Created, int Checkpoints, bool Started,
+    IEnumerable<string> HeldForReview) : IJsonDocument
 {
     JsonTypeInfo IJsonDocument.TypeInfo => BackupJsonContext.Default.RestoredNodeJson;
 }
@@ -43,6 +49,7 @@ internal sealed record RestoredNodeJson(
     RespectRequiredConstructorParameters = true)]
 [JsonSerializable(typeof(BackupManifest))]
 [JsonSerializable(typeof(SavedCheckpoint[]))]
+[JsonSerializable(typeof(SavedCommands))]
 [JsonSerializable(typeof(WrittenBackupJson))]
 [JsonSerializable(typeof(RestoredNodeJson))]
 internal sealed partial class BackupJsonContext : JsonSerializerContext;

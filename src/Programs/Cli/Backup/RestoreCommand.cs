@@ -75,10 +75,15 @@ internal sealed class RestoreCommand
         await setup.StartNodeAsync(node, restart: false, cancellationToken);
         context.WriteResult(
             () => new RestoredNodeJson(
-                cluster, node, setup.Files.ConfigurationFile, created, backup.Checkpoints.Count, setup.StartsService),
+                cluster, node, setup.Files.ConfigurationFile, created, backup.Checkpoints.Count, setup.StartsService, plan.HeldForReview),
             $"restored {node} of the cluster {cluster} as of {date}, with {Plural.Format(backup.Checkpoints.Count, "checkpoint")}");
         if (plan.Configuration.Nodes.Select(static each => each.Name).Where(name => name != node).ToList() is [_, ..] others)
             context.ReportProgress($"the cluster starts once the same backup is restored on {NameListFormatter.Join(others)}");
+        if (plan.HeldForReview is [_, ..] held)
+            context.ReportProgress(
+                $"the backup does not show what an operator had stopped, so {Plural.Format(held.Count, "resource")} will be on hold; "
+                + "repeat any mbr resource stop and mbr node standby, then run: mbr resource release "
+                + (backup.Commands is null ? "--all" : $"NAME for {NameListFormatter.Join(held)}"));
         return ExitCode.Ok;
     }
 

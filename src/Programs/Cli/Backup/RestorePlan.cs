@@ -44,6 +44,11 @@ internal sealed class RestorePlan
 
     public ClusterConfiguration Configuration { get; }
 
+    /// <summary>The resources that start on hold, because the backup does not show whether an operator had stopped them.</summary>
+    public IReadOnlyList<string> HeldForReview => Commands.ListUnknown(Configuration);
+
+    private SavedCommands Commands => _backup.Commands ?? SavedCommands.Unknown;
+
     /// <summary>Returns the existing files whose content the restore would change.</summary>
     public IReadOnlyList<string> ListReplacedFiles() =>
     [
@@ -55,7 +60,7 @@ internal sealed class RestorePlan
     /// <summary>Writes the files, and keeps each one that it replaces with the suffix <c>.old</c>. Can be repeated.</summary>
     public void Write(string stateDirectory)
     {
-        WriteCheckpoints(stateDirectory);
+        WriteState(stateDirectory);
         foreach (var (path, content) in _secrets) DurableFile.WriteSecret(path, content);
         DurableFile.Delete(_files.UnfinishedSetupFile);
         // The new cluster numbers its versions from 1 again.
@@ -75,13 +80,16 @@ internal sealed class RestorePlan
 
     private static bool Differs(string file, byte[] content) => !DurableFile.Read(file).SequenceEqual(content);
 
-    private void WriteCheckpoints(string stateDirectory)
+    private void WriteState(string stateDirectory)
     {
         try
         {
             var directory = Directory.CreateDirectory(stateDirectory, StateDirectoryMode);
             if (directory.UnixFileMode.HasFlag(UnixFileMode.OtherWrite))
                 directory = Directory.CreateDirectory(Path.Join(directory.FullName, LocalVersions.PrivateSubdirectory), StateDirectoryMode);
+            DurableFile.Write(
+                new RestoredTablesFile(directory.FullName).Location,
+                RestoredTablesFile.Encode(_backup.Manifest.Created, _backup.Manifest.Era, Commands, Configuration), NewFile.SecretMode);
             var file = new RestoredCheckpointsFile(directory.FullName);
             if (_backup.Checkpoints.Count > 0 && _backup.EncodeCheckpoints() is { } content)
                 DurableFile.Write(file.Location, content, NewFile.SecretMode);

@@ -28,6 +28,6 @@ internal static partial class ErrorCatalogue
         NoSuchCheckpoint, CheckpointConflict, CheckpointFenced, CheckpointsFull, CheckpointsUnavailable, CheckpointOutcomeUnknown,
         CheckpointNameReserved, CheckpointInUse,
         NoSuchState, StateInUse, StateUnreadable, StateListsReplicas,
-        NoFreeDemoPort, OtherMember, BadBackup, RestoreRefused, BackupLacksCheckpoints, InternalError,
+        NoFreeDemoPort, OtherMember, BadBackup, RestoreRefused, BackupLacksCheckpoints, BackupIsPoorer, InternalError,
     ];
 }

@@ -75,6 +75,11 @@ internal static partial class ErrorCatalogue
 
     public static readonly ErrorEntry BackupLacksCheckpoints = new("MB1923", ExitCode.TemporaryFailure,
         "no backup was written: {detail}",
-        "only a cluster that can read its checkpoints knows their latest values",
+        "only a cluster that has quorum and can read its checkpoints knows their latest values and the operator's commands",
         "repeat the command when mbr status reports no such problem, or add --without-checkpoints");
+
+    public static readonly ErrorEntry BackupIsPoorer = new("MB1932", ExitCode.Failed,
+        "no backup was written, because it would replace the backup of {loss} in {file}",
+        "the new backup lacks a part of the earlier one",
+        "choose another file, or delete the earlier backup first");
 }

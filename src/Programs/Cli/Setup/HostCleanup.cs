@@ -29,7 +29,10 @@ internal sealed class HostCleanup(string configurationFile, string stateDirector
             throw SetupReports.Fail($"{file} does not exist", "this host is in no cluster, so nothing needs to be done");
         string[] units = [PageUnit, "membershipd", "membership-keeper"];
         string[] records =
-            [directory.InstalledVersionFile, directory.UnfinishedSetupFile, new RestoredCheckpointsFile(node.StateDirectory).Location];
+        [
+            directory.InstalledVersionFile, directory.UnfinishedSetupFile, new RestoredCheckpointsFile(node.StateDirectory).Location,
+            new RestoredTablesFile(node.StateDirectory).Location,
+        ];
         // A purge of the package deletes the marker and the state. Nothing then shows who wrote the key and the secrets, so they stay.
         if (!directory.IsManaged)
             return NodeState.Exists(node.StateDirectory)

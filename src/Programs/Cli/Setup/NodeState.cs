@@ -15,7 +15,7 @@ internal static class NodeState
                 .SelectMany(static directory => new[] { directory, Path.Join(directory, "configurations") })
                 .Where(Directory.Exists)
                 .SelectMany(Directory.EnumerateFiles)
-                .Any(static file => !Path.GetFileName(file).Contains(RestoredCheckpointsFile.Name, StringComparison.Ordinal));
+                .Any(static file => !Path.GetFileName(file).Contains(RestoreFile.Suffix, StringComparison.Ordinal));
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException)
         {

@@ -3,7 +3,6 @@ using Membership.Checkpoints;
 using Membership.Configuration;
 using Membership.Quorum;
 using Membership.Replication;
-using Membership.Totem;
 
 namespace Membership.Daemon.State;
 
@@ -19,8 +18,9 @@ internal sealed record RingSequenceReservation(ulong UpTo);
 /// </remarks>
 internal sealed class StateDirectory : INodeStateStore, IDisposable
 {
-    /// <summary>The number of ring sequence numbers to skip when one reservation file is lost: two reservation blocks.</summary>
-    public const ulong SequencesSkippedOnLostCopy = 2 * TotemNode.RingSequenceBlockSize;
+    /// <summary>The number of ring sequence numbers to skip when one reservation file is lost.</summary>
+    /// <remarks>It covers two of the largest blocks that any release has reserved.</remarks>
+    public const ulong SequencesSkippedOnLostCopy = 2048;
 
     private const string FailureConsequenceText = "The node cannot continue, because ring sequence numbers must be saved before they "
         + "are used. "
@@ -69,11 +69,14 @@ internal sealed class StateDirectory : INodeStateStore, IDisposable
                     + $"The daemon does not start. Fix: chmod 700 {directory.Path}");
         }
 
-        RingSequence = LoadRingSequence(acceptNewIdentity, time);
+        var restored = ReadRestoredTables();
+        RingSequence = Math.Max(
+            LoadRingSequence(acceptNewIdentity, time), restored is null ? 0 : FirstRingSequence.AfterRestore(restored, time.GetUtcNow()));
         // Repairs both files or fails the start; more is reserved only when a ring forms, so a crash loop uses up no numbers.
         PersistReservation(RingSequence);
         QuorumRecord = LoadQuorumRecord(acceptNewIdentity);
         Tables = LoadTables(acceptNewIdentity);
+        if (restored is not null) Tables = TakeOver(restored, Tables);
         _checkpointFile = new CheckpointFile(directory.Path);
         (Checkpoints, AreCheckpointsDamaged) = LoadCheckpoints();
         _thread = new PersistenceThread(_onWriteFailed);
@@ -150,15 +153,36 @@ internal sealed class StateDirectory : INodeStateStore, IDisposable
         _directory.Dispose();
     }
 
-    /// <summary>
-    /// Returns the first ring sequence number of an empty directory: the seconds since 2020. Fencing tokens derive from ring sequence
-    /// numbers, and external stores remember them even if all nodes lose their state. Returns 0 if the clock is before 2020, or so far
-    /// ahead that no higher token would fit.
-    /// </summary>
-    private static ulong ComputeInitialRingSequence(TimeProvider time) =>
-        time.GetUtcNow() - new DateTimeOffset(2020, 1, 1, 0, 0, 0, TimeSpan.Zero) is { TotalSeconds: > 0 and < 1L << 31 } since
-            ? (ulong)since.TotalSeconds
-            : 0;
+    private RestoredTables? ReadRestoredTables()
+    {
+        try
+        {
+            return new RestoredTablesFile(_directory.Path).Read();
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            throw new StateDirectoryException(
+                ExitCode.BadStateDirectory,
+                $"{failure.Message.TrimEnd('.')}. The daemon does not start, because it could start a resource that an operator stopped. "
+                    + $"Fix: delete {_directory.Path}, and repeat mbr cluster restore.");
+        }
+    }
+
+    /// <summary>Stores the tables of a backup, unless an earlier run has done so.</summary>
+    private PersistedTableState TakeOver(RestoredTables restored, PersistedTableState? own)
+    {
+        if (own is null) _tables.Write(restored.Tables);
+        try
+        {
+            new RestoredTablesFile(_directory.Path).Delete();
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            AddWarning($"{failure.Message}. Delete that file by hand.");
+        }
+
+        return own ?? restored.Tables;
+    }
 
     private ulong LoadRingSequence(bool acceptNewIdentity, TimeProvider time)
     {
@@ -166,7 +190,7 @@ internal sealed class StateDirectory : INodeStateStore, IDisposable
             _reservations, acceptNewIdentity, "the ring sequence numbers that this node has used are unknown", "it could reuse one",
             "both reservation files were unreadable; starting as a new node as requested (--accept-new-identity). "
             + "The old files are kept as *.unreadable.");
-        if (newest is null) return ComputeInitialRingSequence(time);
+        if (newest is null) return FirstRingSequence.FromClock(time.GetUtcNow());
         if (_reservations.LostCopyName is { } lost)
         {
             AddWarning($"{_directory.Path}/{lost} was missing or unreadable. "

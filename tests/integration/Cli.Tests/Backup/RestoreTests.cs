@@ -38,7 +38,7 @@ public sealed class RestoreTests : IDisposable
         Assert.Equal(Text, await File.ReadAllTextAsync(_scratch["etc/membership.yaml"]));
         Assert.Equal(Sample.Manifest.Created, new ManagedDirectory(_scratch["etc/membership.yaml"]).ReadBackupDate());
         Assert.All(
-            ["etc/job.secret", "etc/membership.yaml", "etc/web.key", "state/checkpoints.restored"],
+            ["etc/job.secret", "etc/membership.yaml", "etc/web.key", "state/checkpoints.restored", "state/tables.restored"],
             (string file) => Assert.Equal(NewFile.SecretMode, File.GetUnixFileMode(_scratch[file])));
         Assert.Equal(Sample.EncodeCheckpoints(), await File.ReadAllBytesAsync(_scratch["state/checkpoints.restored"]));
     }
@@ -99,7 +99,7 @@ public sealed class RestoreTests : IDisposable
     [Fact]
     public async Task Content_that_no_daemon_could_use_is_rejected()
     {
-        AssertRefused(await RestoreAsync(Sample with { Manifest = Sample.Manifest with { Format = 2 } }), 65, "cannot read its format");
+        AssertRefused(await RestoreAsync(Sample with { Manifest = Sample.Manifest with { Format = 3 } }), 65, "cannot read its format");
         AssertRefused(await RestoreAsync(Sample with { Keys = [] }), 65, "key file is invalid");
         AssertRefused(await RestoreAsync(WithText("cluster: web")), 65, "configuration is invalid");
         AssertRefused(await RestoreAsync(Sample with { Checkpoints = [new("a", new byte[2049], 1)] }), 65, "checkpoints.json");
@@ -178,6 +178,53 @@ public sealed class RestoreTests : IDisposable
         Assert.All(["other", "link", "missing/web.tar"], (string name) =>
             Assert.Throws<CliException>(() => BackupArchive.Write(_scratch[name], Sample)));
         Assert.Equal(["link", "other", "web.tar"], ListFiles(""));
+    }
+
+    [Fact]
+    public void Backup_does_not_replace_a_fuller_one()
+    {
+        var full = Sample with { Commands = new SavedCommands([], ["n1"]) };
+        BackupArchive.Write(_scratch["web.tar"], full);
+
+        var foreign = full with { Manifest = full.Manifest with { Cluster = "db" } };
+        Assert.All(
+            [full with { Checkpoints = [], OmitsCheckpoints = true }, Sample, foreign],
+            (ClusterBackup poorer) => Assert.Same(
+                ErrorCatalogue.BackupIsPoorer, Assert.Throws<CliException>(() => BackupArchive.Write(_scratch["web.tar"], poorer)).Entry));
+        Assert.Equal(BackupArchive.Pack(full), File.ReadAllBytes(_scratch["web.tar"]));
+    }
+
+    [Fact]
+    public async Task Resource_without_a_record_is_put_on_hold()
+    {
+        var recorded = Sample with { Commands = new SavedCommands([new SavedResource("job", false, false, null, [])], []) };
+
+        Assert.Equal("""["job"]""", (await RestoreAsync(Sample)).Json.GetProperty("held_for_review").GetRawText());
+        Assert.Equal(0, (await RestoreAsync(recorded)).Json.GetProperty("held_for_review").GetArrayLength());
+    }
+
+    [Fact]
+    public void Commands_of_the_table_reach_the_archive()
+    {
+        V1.BalancerServer[] servers =
+        [
+            new() { Name = "a", Mode = V1.BalancerServerMode.Enabled, Weight = 1, ConfiguredWeight = 1 },
+            new() { Name = "b", Mode = V1.BalancerServerMode.Drained, Weight = 1, ConfiguredWeight = 1 },
+            new() { Name = "c", Mode = V1.BalancerServerMode.Disabled, Weight = 0, ConfiguredWeight = 1 },
+        ];
+        var table = new V1.ResourceTable
+        {
+            Resources = { new V1.ResourceStatus { Name = "job", Held = true, MovedTo = 1, Balancer = new() { Servers = { servers } } } },
+            Nodes = { new V1.ResourceNode { Node = 1, Name = "n1" }, new V1.ResourceNode { Node = 2, Name = "n2", Standby = true } },
+        };
+
+        var saved = BackupArchive.Unpack(BackupArchive.Pack(Sample with { Commands = CommandCollector.Collect(table) })).Commands;
+
+        Assert.NotNull(saved);
+        Assert.Equal(["n2"], saved.Standby);
+        var job = Assert.Single(saved.Resources);
+        Assert.Equal(("job", false, true, "n1"), (job.Name, job.Stopped, job.Held, job.MovedTo));
+        Assert.Equal([new SavedServer("b", true, false, null), new SavedServer("c", false, true, 0)], job.Servers);
     }
 
     private static ClusterBackup WithText(string text) => Sample with { Files = Sample.Files with { File = Encoding.UTF8.GetBytes(text) } };

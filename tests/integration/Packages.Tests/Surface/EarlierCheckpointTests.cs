@@ -66,6 +66,13 @@ public sealed class EarlierCheckpointTests
         Assert.All(
             ["membership.yaml", "job.secret", "cluster.key"],
             (string file) => Assert.Equal(cluster.ReadArchivedFile($"etc-n1/{file}"), cluster.ReadArchivedFile($"restored-n3/{file}")));
+        cluster.AssertFencingTokenIncreases();
+
+        // These backups have no operator commands.
+        var held = await cluster.WaitForJsonAsync(
+            "the resource is configured", "resource show job", static job => job.TryGetProperty("held", out _));
+        Assert.True(held.GetProperty("held").GetBoolean() && held.GetProperty("state").ValueEquals("stopped"), $"{held}");
+        cluster.RunMbrOrFail("resource release --all");
         await cluster.WaitForJsonAsync(
             "the resource runs", "resource show job", static job => job.GetProperty("state").ValueEquals("running"));
     }

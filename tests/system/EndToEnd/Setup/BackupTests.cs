@@ -105,7 +105,40 @@ public sealed class BackupTests(ITestOutputHelper output) : IDisposable
         _lab.PowerOff("n2");
         await _lab.WaitForOutputAsync("n1", "check quorum", "not quorate");
         Assert.Equal(75, RunBriefly("cluster", "backup", Archive));
-        Assert.Equal(0, RunBriefly("cluster", "backup", Archive, "--without-checkpoints"));
+        Assert.Equal(1, RunBriefly("cluster", "backup", Archive, "--without-checkpoints"));
+        Assert.Equal(0, RunBriefly("cluster", "backup", $"{Archive}.poorer", "--without-checkpoints"));
+    }
+
+    [LabFact]
+    public async Task Stops_and_holds_are_restored_and_tokens_rise_despite_crashes_after_the_backup()
+    {
+        await _lab.InitAsync();
+        foreach (var name in (string[])["stopped", "held", "ordinary"])
+            await RunAsync("n1", "resource", "add", name, "process", "command=[/bin/sleep, infinity]", "--yes");
+        await RunAsync("n1", "resource", "stop", "stopped");
+        await RunAsync("n1", "resource", "stop", "held");
+        await RunAsync("n1", "resource", "hold", "held");
+        await RunAsync("n1", "cluster", "backup", Archive);
+        var lost = 0UL;
+        for (var crash = 0; crash < 3; crash++)
+        {
+            _lab.Run("n1", "systemctl kill --signal=KILL --kill-whom=main membershipd");
+            await _lab.WaitUntilAsync("n1", "mbr lock run report -- printenv MBR_LOCK_TOKEN >/lab/token");
+            lost = ulong.Parse(_lab.Run("n1", "cat /lab/token"), CultureInfo.InvariantCulture);
+        }
+
+        _lab.Erase("n1");
+        await Restore("n1").ExpectExitAsync();
+
+        await _lab.WaitUntilAsync("n1", """mbr resource show ordinary --json | grep '"state": *"running"' """);
+        foreach (var name in (string[])["stopped", "held"])
+        {
+            var resource = JsonElement.Parse(_lab.Execute("n1", $"mbr resource show {name} --json").Output);
+            Assert.Equal((true, name == "held"), (resource.GetProperty("stopped").GetBoolean(), resource.GetProperty("held").GetBoolean()));
+        }
+
+        var token = _lab.Run("n1", "mbr lock run report -- printenv MBR_LOCK_TOKEN");
+        Assert.True(ulong.Parse(token, CultureInfo.InvariantCulture) > lost);
     }
 
     [LabFact]
