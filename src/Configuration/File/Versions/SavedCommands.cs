@@ -10,7 +10,7 @@ public sealed record SavedCommands(IReadOnlyList<SavedResource> Resources, IRead
     /// <summary>The commands of a backup that has no record of them.</summary>
     public static SavedCommands Unknown { get; } = new([], []);
 
-    /// <summary>Returns the configured resources and copies without a record. They may have been stopped, so a restore holds them.</summary>
+    /// <summary>Returns the resources and copies without a record. They may have been stopped, so a restore holds them.</summary>
     public IReadOnlyList<string> ListUnknown(ClusterConfiguration configuration) =>
         [.. configuration.Resources.Select(static spec => spec.Name).Except(Resources.Select(static each => each.Name))];
 

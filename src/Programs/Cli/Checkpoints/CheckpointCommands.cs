@@ -61,7 +61,7 @@ internal static class CheckpointCommands
     private static Command CreateDelete(CliHost host)
     {
         var (name, version, token) = (CreateNameArgument(), CreateVersionOption(), CreateTokenOption());
-        return new Command("delete", "Delete a checkpoint. Earlier holders stay fenced. Exits 4 if it does not exist.") { name, version, token }
+        return new Command("delete", "Delete a checkpoint. Exits 4 if it does not exist.") { name, version, token }
             .WithClient(host, async (context, parse, daemon, cancellationToken) =>
             {
                 var found = await RequireAsync(daemon, parse.GetRequiredValue(name), cancellationToken);
