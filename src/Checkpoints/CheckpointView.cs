@@ -153,8 +153,8 @@ internal sealed class CheckpointView(ViewMember self, View view, CheckpointCopy 
         if (table.Header is { IsRestored: true, WasAdopted: false }) table = table.ResumeFromBackup(era);
         if (isBlocked) table = table.AcceptLoss(era, RecordVoters.From(quorum));
 
-        // Both clear the tokens, and the lost writes may include deletions (C10).
-        if (quorum.ProtocolVersion >= ProtocolFeatures.DeletedTokens && (isBlocked || copy.Table is { Header.WasAdopted: false }))
+        // Deletions may have been lost, also before a first table, whose cluster may be a rebuilt one (C10).
+        if (quorum.ProtocolVersion >= ProtocolFeatures.DeletedTokens && (isBlocked || copy.Table is not { Header.WasAdopted: true }))
             table = table.WithHeader(table.Header with { Deleted = DeletedTokens.Before(era) });
         _transfer.Begin(
             table.WithHeader(table.Header with { Era = era, Author = self.Incarnation, Step = 0 }),

@@ -1,4 +1,6 @@
 using Membership.Links;
+using Membership.Quorum;
+using Membership.Replication;
 
 namespace Membership.Failover.Tests;
 
@@ -14,7 +16,7 @@ public sealed class RestoredTableTests
     {
         var cluster = new FailoverTestCluster(3, "web; db exclusive; mail prefer=1,2; cron prefer=2");
         var drained = new ServerIntent("10.0.0.9", ServerMode.Drained);
-        var record = RestoredTable.Create(1,
+        var record = CreateRecord(1,
         [
             StopWeb, new Operation.ResourceCommand("db", ResourceAction.Hold, default), new Operation.Standby(new NodeId(1), IsOn: true),
             new Operation.ResourceCommand("cron", ResourceAction.Move, new NodeId(3)), new Operation.ServerCommand("web", drained, false),
@@ -33,8 +35,8 @@ public sealed class RestoredTableTests
     public void Latest_backup_prevails()
     {
         var cluster = new FailoverTestCluster(2, "web; db");
-        cluster[1].StartFrom(RestoredTable.Create(1, [new Operation.ResourceCommand("db", ResourceAction.Stop, default)]));
-        cluster[2].StartFrom(RestoredTable.Create(2, [StopWeb]));
+        cluster[1].StartFrom(CreateRecord(1, [new Operation.ResourceCommand("db", ResourceAction.Stop, default)]));
+        cluster[2].StartFrom(CreateRecord(2, [StopWeb]));
 
         Form(cluster, 1, 2);
 
@@ -47,11 +49,19 @@ public sealed class RestoredTableTests
         var cluster = new FailoverTestCluster(2, "web prefer=1", quorateAloneCount: 2);
         Form(cluster, 1, 2);
 
-        cluster[2].StartFrom(RestoredTable.Create(ulong.MaxValue, [StopWeb, new Operation.Standby(new NodeId(1), IsOn: true)]));
+        cluster[2].StartFrom(CreateRecord(ulong.MaxValue, [StopWeb, new Operation.Standby(new NodeId(1), IsOn: true)]));
         Form(cluster, 1, 2);
 
         Assert.False(cluster.StatusOf("web").IsStopped);
         Assert.True(cluster[1].HoldsResource("web"));
+    }
+
+    /// <summary>A test node has a second table.</summary>
+    private static PersistedTableState CreateRecord(ulong backupNumber, Operation[] commands)
+    {
+        var (record, notes) = (RestoredTable.Create(backupNumber, commands), new StateWriter());
+        new NoteTable().WriteDurable(notes);
+        return record with { Tables = [.. record.Tables, notes.ToArray()] };
     }
 
     private static void Form(FailoverTestCluster cluster, params int[] nodes)

@@ -1,4 +1,5 @@
 using Membership.Configuration;
+using Membership.Daemon.Infrastructure;
 using Membership.Daemon.State;
 using Membership.Totem;
 

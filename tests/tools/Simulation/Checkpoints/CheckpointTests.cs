@@ -97,6 +97,10 @@ public sealed class CheckpointTests
         var write = new CheckpointRequest(CheckpointAction.Put, "a") { ExpectedVersion = Get(0).Entries[0].Version, Token = Fenced };
         Assert.Equal(CheckpointOutcome.Fenced, CheckpointCluster.Ask(_cluster.World, Hosts[0], write).Outcome);
         Assert.Equal(CheckpointOutcome.Fenced, Create("deleted", Fenced).Outcome);
+
+        // A backup without any checkpoint leaves no table.
+        Start(Three);
+        Assert.Equal(CheckpointOutcome.Fenced, Create("deleted", Fenced).Outcome);
     }
 
     [Theory]
