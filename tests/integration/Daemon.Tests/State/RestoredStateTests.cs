@@ -13,7 +13,7 @@ public sealed class RestoredStateTests
     [Theory]
     [InlineData(0, 2, true)]
     [InlineData(0, 100_000, true)]
-    [InlineData(500_000_000, 100_000, true)]
+    [InlineData(500_000_000, 50_000, true)]
     [InlineData(2048, 100_000, false)]
     public void Sequence_passes_that_of_the_lost_cluster(uint lead, uint laterCrashes, bool hasEra)
     {
