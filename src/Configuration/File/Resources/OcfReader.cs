@@ -179,13 +179,8 @@ internal sealed class OcfReader() : ResourceReader(Table)
 
     private static void CheckParameter(YamlMapBinder map, NamedValue parameter, SortedSet<string> shellParameters)
     {
-        var isSecret = OcfParameters.IsSecret(parameter.Name, parameter.Value) && parameter.Value is not ("" or "true" or "false");
-        if (isSecret)
-            map.Errors.AddWarning(
-                WarningKind.AgentParameter, parameter.At, parameter.Path,
-                "looks like a secret. Everyone who may read the configuration or the cluster's state can see it. "
-                + $"Put it into a file with mode 0600, and use secret_files: {{ {parameter.Name}: FILE }}.");
         if (OcfParameters.FindShellCharacter(parameter.Value) is not { } character || shellParameters.Contains(parameter.Name)) return;
+        var isSecret = OcfParameters.IsSecret(parameter.Name, parameter.Value);
         map.Errors.Add(
             parameter.At, parameter.Path,
             $"contains {(isSecret ? "a character" : char.IsControl(character) ? "a line break" : $"the character {character}")}, "

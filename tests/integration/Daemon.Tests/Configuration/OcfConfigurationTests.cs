@@ -56,8 +56,8 @@ public sealed class OcfConfigurationTests : IDisposable
         "tls is Yes, but must be true or false.", "mode is c, but must be a or b.")]
     [InlineData("parameters: { port: http }, validate: false", true, "port is http, but must be a whole number.")]
     [InlineData("parameters: { listen: 80 }", true, "listen is deprecated in test:web. Use port instead.")]
-    [InlineData("parameters: { port: 80, password: hunter2 }", true, "password looks like a secret.")]
-    [InlineData("parameters: { port: 80, cookie: \"user=a,password=hunter2\" }", true, "cookie looks like a secret.")]
+    [InlineData("parameters: { port: 80, password: hunter2 }", true)]
+    [InlineData("parameters: { port: 80, cookie: \"user=a,password=hunter2\" }", true)]
     [InlineData("secret_files: { port: /nonexistent/s }", true, "secret_files.port does not exist on this host")]
     [InlineData("secret_files: { port: /etc/passwd }", false, "Run: chmod 0600 /etc/passwd")]
     public async Task Parameters_are_checked_against_the_metadata(string keys, bool isValid, params string[] messages)
