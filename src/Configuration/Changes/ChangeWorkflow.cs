@@ -112,6 +112,7 @@ public sealed class ChangeWorkflow(ConfigurationClient client, ConfigurationChan
             Secrets = { _change.Secrets.ToDictionary(static each => each.Key, static each => ByteString.CopyFrom(each.Value)) },
         },
         BaseVersion = baseVersion,
+        DraftId = _change.DraftId,
         Overwrite = _change.MayOverwrite,
         Force = _change.IsForced,
         DryRun = isDryRun,

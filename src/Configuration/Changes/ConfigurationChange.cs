@@ -23,6 +23,9 @@ public sealed record ConfigurationChange(ByteString File, ulong BaseVersion)
     /// <summary>The content of secret files. The daemon takes any other from its configuration directory.</summary>
     public IReadOnlyDictionary<string, byte[]> Secrets { get; init; } = new Dictionary<string, byte[]>();
 
+    /// <summary>Identifies a stamped draft, so that its next edit is not taken for an outdated copy. Empty for other changes.</summary>
+    public string DraftId { get; init; } = "";
+
     /// <summary>Findings about the change's files, which the preview shows.</summary>
     public IReadOnlyList<string> Warnings { get; init; } = [];
 

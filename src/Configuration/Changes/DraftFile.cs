@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using Membership.Changes.Editing;
 using Membership.Configuration;
+using Membership.Settings;
 using Membership.Text;
 using Membership.V1;
 
@@ -34,6 +35,29 @@ public sealed record DraftFile(string Location, byte[] Content)
         bool IsValid(byte[] content) => ConfigurationReader.Read(installedFile, content, null).Configuration is not null;
     }
 
+    /// <summary>Throws if the draft was copied before a change that it would undo.</summary>
+    public async Task ThrowIfOutdatedAsync(ConfigurationClient client, ManagedConfiguration state, CancellationToken cancellationToken)
+    {
+        if (VersionStamp.Find(Content) is not { } stamp || stamp.Version >= state.InstalledVersion) return;
+        if (await ReadAsync(state.InstalledVersion) is { } active)
+        {
+            // A version that changes only secrets keeps the stamp, and so does one that an earlier release has committed.
+            var latest = VersionStamp.Find(active);
+            if (latest == stamp || VersionStamp.HaveSameContent(Content, active)) return;
+            if (latest is { Draft.Length: > 0 } && latest.Draft == Identify(state)) return;
+        }
+
+        // An earlier version that stands unchanged in place of the node's own file is a rollback.
+        if (IsOwnFile(state) && (await ReadAsync(stamp.Version))?.SequenceEqual(Content) == true) return;
+        throw new ChangeException(
+            ChangeError.Conflict,
+            $"{Location} is a copy of version {stamp.Version}, but version {state.InstalledVersion} is active. "
+            + $"To replace the changes in between, add --base {state.InstalledVersion}");
+
+        async Task<byte[]?> ReadAsync(ulong version) =>
+            (await client.FindBundleAsync(version, includeSecrets: false, cancellationToken))?.File;
+    }
+
     /// <summary>Returns the change that installs the draft and the secret files beside it.</summary>
     /// <param name="state">A state that was read with its files.</param>
     /// <param name="mayOverwrite">Whether the change may replace this node's pending edits.</param>
@@ -48,6 +72,7 @@ public sealed record DraftFile(string Location, byte[] Content)
             return new ConfigurationChange(ByteString.CopyFrom(Content), state.InstalledVersion)
             {
                 Secrets = secrets,
+                DraftId = Identify(state),
                 Warnings = [.. foreign.Select(static path => $"{path} is not used, because it is a link or belongs to another user.")],
             };
         }
@@ -56,6 +81,12 @@ public sealed record DraftFile(string Location, byte[] Content)
             throw new ChangeException(ChangeError.Refused, $"a secret file cannot be read: {error.Message.TrimEnd('.')}", inner: error);
         }
     }
+
+    private bool IsOwnFile(ManagedConfiguration state) => Path.GetFullPath(Location) == state.File;
+
+    /// <summary>The node's own file needs no id, because each installation gives it the new stamp.</summary>
+    private string Identify(ManagedConfiguration state) =>
+        IsOwnFile(state) ? "" : VersionStamp.Find(Content)?.IdentifyDraft(Environment.MachineName, Path.GetFullPath(Location)) ?? "";
 
     /// <summary>The other members protect their own edits.</summary>
     private static void ThrowIfReplacesEdit(

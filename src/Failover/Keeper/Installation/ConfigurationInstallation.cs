@@ -34,7 +34,7 @@ internal static class ConfigurationInstallation
                 throw ReservedNameError(secret);
         }
 
-        var aside = ReadIfEdited(directory, name) is { } edited && !edited.AsSpan().SequenceEqual(command.Content)
+        var aside = ReadIfEdited(directory, name) is { } edited && !VersionStamp.HaveSameContent(edited, command.Content)
             ? new FileReplacement(InstalledVersion.NameCopy(name, edited), edited)
             : null;
         List<FileReplacement> files =

@@ -16,7 +16,8 @@ internal static class ConfigApplyCommands
         };
         var baseVersion = new Option<ulong?>("--base")
         {
-            Description = "The version from which FILE was copied. The change is refused if a later version exists.",
+            Description = "The version from which FILE was copied (default: the one that its stamp names). "
+                + "The change is refused if a later version exists.",
             HelpName = "N",
         };
         var local = new Option<bool>("--local")
@@ -49,6 +50,7 @@ internal static class ConfigApplyCommands
                 ConfigurationClient.ThrowIfEdited(state, edited => edited != state.File || DurableFile.HasContent(edited, draft.Content));
             if (parse.GetValue(keepWitness))
                 draft = draft.WithWitnessOf(state.File, await ConfigurationClient.ReadInstalledTextAsync(state, cancellationToken));
+            if (parse.GetValue(baseVersion) is null) await draft.ThrowIfOutdatedAsync(client, state, cancellationToken);
             var change = await draft.CreateChangeAsync(client, state, options.MayOverwrite, cancellationToken);
             change = change with { BaseVersion = parse.GetValue(baseVersion) ?? change.BaseVersion };
             await new ApplyWorkflow(client, options, change).RunAsync(cancellationToken);

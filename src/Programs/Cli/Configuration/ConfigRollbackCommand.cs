@@ -112,6 +112,7 @@ internal static class ConfigRollbackCommand
         Print(
         [
             .. lines.Select(static line => line.ToString()),
+            .. (await AddedWarnings.ListAsync(present, check)).Select(static warning => $"warning: {warning}"),
             "warning: this node has no quorum or no daemon, so only its own file is restored. "
             + "The voters and the resources stay as they are until the cluster has agreed on the rollback.",
         ]);

@@ -10,8 +10,10 @@ internal static class LocalStart
     {
         var file = node.Files.ConfigurationFile;
         if (!node.Files.IsManaged) throw new CliException(ErrorCatalogue.NotManaged);
-        if ((await ConfigurationCheck.CheckAsync(file, DurableFile.Read(file), null)).Errors is [var error, ..])
-            throw new CliException(ErrorCatalogue.ProposedConfigurationInvalid, ("detail", $"{error}"));
+        var check = await ConfigurationCheck.CheckAsync(file, DurableFile.Read(file), null);
+        if (check.Errors is [var error, ..]) throw new CliException(ErrorCatalogue.ProposedConfigurationInvalid, ("detail", $"{error}"));
+        foreach (var warning in await AddedWarnings.ListAsync(node.Find(node.ReadState().InstalledVersion)?.File ?? [], check))
+            context.ReportProgress($"warning: {warning}");
         string[] next =
         [
             "do the same on the other nodes that cannot join, and run systemctl restart membershipd on each",

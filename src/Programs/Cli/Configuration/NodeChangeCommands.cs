@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using Membership.Changes;
 using Membership.Changes.Editing;
+using Membership.Configuration;
 using Membership.Cli.Status;
 using Membership.Import;
 using Membership.Settings;
@@ -114,6 +115,10 @@ internal static class NodeChangeCommands
     {
         var host = context.Host;
         await ConfigurationEditValidator.ValidateAsync(file, before, change.Text, cancellationToken);
+        foreach (var warning in AddedWarnings.List(
+            ConfigurationReader.Read(file, before.Encode(before.Text), null),
+            ConfigurationReader.Read(file, before.Encode(change.Text), null)))
+            context.ReportProgress($"warning: {warning}");
         if (!isDryRun)
             before.Replace(change.Text);
         var lines = RedactedDiff.HideSecrets(LineChange.Diff(before.Text, change.Text), before.Text, change.Text);

@@ -63,6 +63,12 @@ internal sealed class ConfigurationReloader(
     public async Task<Proto.ReloadResponse> RunAsync(bool apply, CancellationToken cancellationToken)
     {
         var (file, response) = await ReadAsync(cancellationToken);
+        if (file is { Configuration: not null, Warnings.Count: > 0 })
+        {
+            var added = AddedWarnings.List(ConfigurationReader.Read(Offered.FilePath, Offered.FileContent, null), file);
+            response.Caution = string.Join(' ', added.Select(static each => each.ToString()).Prepend(response.Caution)).Trim();
+        }
+
         var state = driver.Inspect();
         (response.HowToApply, response.StartsFromCopy) = (state.HowToApply, state.StartsFromCopy);
         response.PendingEdit = state is { PendingEdit: not null, IsFileEdited: true };

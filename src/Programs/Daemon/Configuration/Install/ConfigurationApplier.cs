@@ -40,13 +40,12 @@ internal sealed class ConfigurationApplier(
         if (!Directory.IsManaged)
             throw Refuse("NOT_MANAGED", "this node is not managed. Run mbr cluster manage on each node, or copy the file and reload.");
         var content = ReadContent(request.Content ?? new Proto.ConfigurationBundleContent());
-        var bundle = new Bundle(content.Pack());
-        if (bundle.Content.Length > Bundle.BytesMax)
-            throw ApiErrors.InvalidArgument("CONFIGURATION_INVALID", $"the file and its secrets exceed {Units.Format(Bundle.BytesMax)}.");
+        if (!VersionStamp.IsDraftId(request.DraftId))
+            throw ApiErrors.InvalidArgument("CONFIGURATION_INVALID", "draft_id must be empty or have eight hexadecimal digits.");
         await _turn.Writer.WriteAsync(true, cancellationToken);
         try
         {
-            return await ApplyInTurnAsync(request, author, content, bundle, cancellationToken);
+            return await ApplyInTurnAsync(request, author, content, cancellationToken);
         }
         finally
         {
@@ -55,16 +54,22 @@ internal sealed class ConfigurationApplier(
     }
 
     private async Task<Proto.ApplyConfigurationResponse> ApplyInTurnAsync(
-        Proto.ApplyConfigurationRequest request, string author, BundleContent content, Bundle bundle, CancellationToken cancellationToken)
+        Proto.ApplyConfigurationRequest request, string author, BundleContent draft, CancellationToken cancellationToken)
     {
         var (state, quorum) = await node.Host.QueryAsync(
             static ring => (DistributionSnapshot.Capture(ring.Node), ring.Node.Quorum), cancellationToken);
-        var version = new DesiredVersion(ChooseBaseVersion(request, state) + 1, bundle.Digest, author);
-        var response = DescribeChange(content, state);
+        var (number, desired) = (ChooseBaseVersion(request, state) + 1, store.LoadContent(state?.Desired.Digest));
+        var previous = FindPreviousFile(desired);
+        var content = draft with { File = Stamp(draft.File, previous, new VersionStamp(number, request.DraftId)) };
+        var bundle = new Bundle(content.Pack());
+        if (bundle.Content.Length > Bundle.BytesMax)
+            throw ApiErrors.InvalidArgument("CONFIGURATION_INVALID", $"the file and its secrets exceed {Units.Format(Bundle.BytesMax)}.");
+        var version = new DesiredVersion(number, bundle.Digest, author);
+        var response = DescribeChange(content, desired, previous, state);
         if (response.Unchanged && !request.Overwrite) return response;
         if (await node.Host.QueryAsync(ring => ring.Node.Distribution.FindRefusal(version), cancellationToken) is { } early)
             throw ToError(early);
-        var result = await review.ReviewAsync(content, cancellationToken);
+        var result = await review.ReviewAsync(draft, cancellationToken);   // The stamp may shift the operator's line numbers.
         if (result is ReviewResult.Refused refused)
             throw Refuse("CONFIGURATION_REFUSED", $"node {node.Identity.Self.Name} refused the change: {refused.Reason}");
         var accepted = (ReviewResult.Accepted)result;
@@ -85,6 +90,7 @@ internal sealed class ConfigurationApplier(
             throw ToError(new ApplyResult(bundle.Digest, ApplyOutcome.Refused, objection));
         response.Version = version.Version;
         AddConsequences(response, accepted, quorum);
+        if (request.DryRun) response.Warnings.Add(await review.ListAddedWarningsAsync(accepted, previous, content.Secrets.Keys));
         response.Warnings.Add(trials.ListWarnings(findings));
         // The first version lists every secret as changed.
         var rotated = response.ChangedSecrets.Where(name => source.Installed is not null || edits.Differs(name, content.Secrets[name]));
@@ -120,13 +126,21 @@ internal sealed class ConfigurationApplier(
         : request.BaseVersion < long.MaxValue ? request.BaseVersion
         : throw ApiErrors.InvalidArgument("CONFIGURATION_INVALID", $"version {request.BaseVersion} does not exist.");
 
-    private Proto.ApplyConfigurationResponse DescribeChange(BundleContent content, DistributionSnapshot? state)
-    {
-        var (desired, installed) = (store.LoadContent(state?.Desired.Digest), source.Installed);
-        // After mbr cluster manage, the installed file may differ from the one in the bundle.
-        var previous = desired is not null && InstalledVersion.DigestOf(desired.File) == installed?.FileDigest
+    /// <summary>After mbr cluster manage, the installed file may differ from the one in the bundle.</summary>
+    private byte[] FindPreviousFile(BundleContent? desired) =>
+        desired is not null && InstalledVersion.DigestOf(desired.File) == source.Installed?.FileDigest
             ? desired.File
             : reload.Offered.FileContent;
+
+    /// <summary>A file that was written in place without a stamp gets none, or the tool that wrote it would replace it each time.</summary>
+    private byte[] Stamp(byte[] file, byte[] previous, VersionStamp stamp) =>
+        VersionStamp.Find(file) is null && source.ReadContent()?.SequenceEqual(file) == true ? file
+        : VersionStamp.HaveSameContent(file, previous) ? previous
+        : stamp.WriteTo(file);
+
+    private Proto.ApplyConfigurationResponse DescribeChange(
+        BundleContent content, BundleContent? desired, byte[] previous, DistributionSnapshot? state)
+    {
         var changedSecrets = content.ListSecretsChangedFrom(desired).ToList();
         return new Proto.ApplyConfigurationResponse
         {

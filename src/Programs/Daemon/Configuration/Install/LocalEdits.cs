@@ -16,7 +16,7 @@ internal sealed class LocalEdits(ConfigurationDriver driver)
 
     /// <summary>Returns the path of a file that was edited by hand and that the content would replace, or null.</summary>
     public string? FindEditReplacedBy(BundleContent content) =>
-        Files.ReadContent()?.SequenceEqual(content.File) == false && IsFileEdited()
+        Files.ReadContent() is { } local && !VersionStamp.HaveSameContent(local, content.File) && IsFileEdited()
             ? Files.Directory.ConfigurationFile
             : ListSecretEditsReplacedBy(content).FirstOrDefault().Path;
 

@@ -21,7 +21,11 @@ internal abstract record ReviewResult
 
     /// <param name="Changes">The differences from the running settings.</param>
     public sealed record Accepted(ClusterConfiguration File, Proto.ReloadResponse Changes, NodeChangeRules Nodes, StartForecast Starts)
-        : ReviewResult;
+        : ReviewResult
+    {
+        /// <summary>The warnings of <c>config check</c> about the whole file.</summary>
+        public IReadOnlyList<ConfigurationError> Warnings { get; init; } = [];
+    }
 }
 
 /// <summary>Decides whether this node accepts a proposed version of the configuration. Changes nothing.</summary>
@@ -51,7 +55,20 @@ internal sealed class BundleReview(DaemonContext node, ManagedDirectory director
                 file, node.CurrentConfiguration.Value, node.Identity.Self, node.Identity.Incarnation, reload.Keys, cancellationToken);
         if (refusal is not null) return new ReviewResult.Refused(refusal);
         var starts = new StartForecast(state, file.Resources, members.FindAll(member => file.FindNode(member) is not null));
-        return new ReviewResult.Accepted(file, changes, nodes, starts);
+        return new ReviewResult.Accepted(file, changes, nodes, starts) { Warnings = result.Warnings };
+    }
+
+    /// <summary>Returns the warnings that an accepted file adds, except those that its cautions already have.</summary>
+    /// <param name="secrets">The names of the secret files that arrive with the change, and so are not missing.</param>
+    public async Task<IEnumerable<string>> ListAddedWarningsAsync(
+        ReviewResult.Accepted accepted, byte[] previous, IEnumerable<string> secrets)
+    {
+        var arriving = secrets.Select(name => Path.Join(directory.Location, name)).Where(static path => !File.Exists(path)).ToList();
+        return
+            from warning in await AddedWarnings.ListAsync(previous, new ConfigurationResult(accepted.File, [], accepted.Warnings))
+            where !accepted.Changes.Caution.Contains(warning.Text, StringComparison.Ordinal)
+                && !arriving.Exists(path => warning.Text.Contains($"> {path})", StringComparison.Ordinal))
+            select warning.ToString();
     }
 
     /// <summary>Returns the highest id of a configured node, of a node in a stored version, and of an absent node that matters.</summary>
