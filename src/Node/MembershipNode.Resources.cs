@@ -31,6 +31,14 @@ public sealed partial class MembershipNode
         return number;
     }
 
+    /// <summary>Has the members synchronize a resource table that nothing has used yet, so that it can take a command.</summary>
+    public void BeginUsingResources(Instant now, INodeEffects effects)
+    {
+        BeginInput(now, effects);
+        Replication.BeginUse(_resources);
+        EndInput();
+    }
+
     /// <summary>
     /// Cancels a pending operation so that it cannot take effect later. An operation that is currently being ordered may still take effect.
     /// </summary>

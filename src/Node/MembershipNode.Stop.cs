@@ -9,6 +9,7 @@ public sealed partial class MembershipNode
 {
     private Instant _witnessDoubtEndsAt;
     private ulong _eraOfClusterStop;
+    private NodeId[] _unaccountedAtClusterStop = [];
 
     public NodeId Self => _resources.Failover.Self;
 
@@ -39,6 +40,7 @@ public sealed partial class MembershipNode
         if (Quorum is not { OutdatedMembers.Count: 0, RefusedMembers.Count: 0 }) return false;
         BeginInput(now, effects);
         _eraOfClusterStop = Resources.Position.Era;
+        _unaccountedAtClusterStop = [.. AbsentNodes.ListUnaccounted(Quorum, Resources)];
         _wiring.SubmitClusterStop();
         EndInput();
         return true;
@@ -57,6 +59,10 @@ public sealed partial class MembershipNode
         return _wiring.ClusterStopMembers.Select(static member => member.Node).Except(occupied)
             .Where(node => !showsDepartures || state.Members.Contains(node) || state.LeftCleanly.Contains(node));
     }
+
+    /// <summary>Returns the nodes that were absent at <see cref="StopCluster"/>, and whose daemons may still be running.</summary>
+    public IEnumerable<NodeId> ListNodesMissedByStop() =>
+        _unaccountedAtClusterStop.Except(ListStoppedNodes()).Except(Resources.ConfirmedDown);
 
     /// <summary>
     /// Like <see cref="ReleaseResources"/>, for a daemon that stops for good. If the quorum ends with this node, all members stop their

@@ -133,6 +133,9 @@ public sealed record QuorumState(
     /// </summary>
     public uint MinimumEra { get; init; }
 
+    /// <summary>The absent nodes whose daemons this node has seen leave the ring in order. It differs between the members.</summary>
+    public IReadOnlyCollection<NodeId> NodesThatAnnouncedLeave { get; init; } = [];
+
     /// <summary>True if this node has withdrawn from the view. Only its own daemon and clients see such a state.</summary>
     public bool IsWithdrawn { get; private init; }
 

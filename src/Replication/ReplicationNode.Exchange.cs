@@ -27,6 +27,9 @@ public sealed partial class ReplicationNode
     /// </summary>
     private readonly record struct PreviousPrimaryView(RingId Ring, int Count, bool EarlierLeasesExpired, bool MustConfirmExpiry);
 
+    /// <summary>Starts the exchange that a view omits while its tables are unused. Has no effect if it has begun or ended.</summary>
+    public void BeginUse(IReplicationEffects effects) => SendStateReportOnce(effects);
+
     private void BeginStateExchange(View view, bool gainedQuorum, IReplicationEffects effects)
     {
         _previousView = IsPrimary && !gainedQuorum

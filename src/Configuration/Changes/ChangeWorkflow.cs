@@ -52,6 +52,23 @@ public sealed class ChangeWorkflow(ConfigurationClient client, ConfigurationChan
         }
     }
 
+    /// <summary>Returns the absent nodes that may still grant the access that an active change has revoked, or null.</summary>
+    public async Task<MissedCommand?> FindMissedRevocationAsync(ChangePreview preview, CancellationToken cancellationToken)
+    {
+        if (Read(preview.DryRun.PreviousFile) is not { } before || Read(_change.File) is not { } after) return null;
+        var revoked = before.Roles.Where(grant => !after.Roles.Any(each => each.Text == grant.Text && each.Role >= grant.Role))
+            .Select(static grant => grant.Text).ToList();
+        if (before.Tcp is not null && after.Tcp is null) revoked.Add("remote clients");
+        if (before.Login is not null && after.Login is null) revoked.Add("the sessions of the page");
+        if (revoked.Count == 0) return null;
+        var table = await client.Daemon.Resources.ListAsync(cancellationToken);
+        return MissedCommand.By(
+            table.Nodes.Where(static node => node.Unaccounted).Select(static node => node.Name),
+            $"grant the earlier access to {NameListFormatter.Join(revoked)}");
+
+        static ApiConfiguration? Read(ByteString file) => ConfigurationReader.Read("membership.yaml", file.Span, null).Configuration?.Api;
+    }
+
     private async Task<SimulateResponse> SimulateAsync(ApplyConfigurationResponse dryRun, CancellationToken cancellationToken)
     {
         Supposition[] scenario =

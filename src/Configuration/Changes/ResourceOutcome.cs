@@ -4,7 +4,7 @@ using Membership.V1;
 
 namespace Membership.Changes;
 
-/// <summary>The state of the resources that an active change starts, moves or restarts.</summary>
+/// <summary>The state of the resources that an active change starts, moves, restarts or removes.</summary>
 /// <param name="Table">The last state of all resources.</param>
 /// <param name="Reached">The resources that are as the cluster wants them.</param>
 /// <param name="Failed">The resources that will not get there without an operator.</param>
@@ -18,7 +18,7 @@ public sealed record ResourceOutcome(
     /// <summary>A program counts as running once it is spawned, but exits at once if its arguments are wrong.</summary>
     private static readonly TimeSpan SettlingTime = TimeSpan.FromSeconds(1);
 
-    /// <summary>Waits for the predicted starts and for the named resource. If the change removes that one, it is awaited to go.</summary>
+    /// <summary>Waits for the predicted starts, for the named resource, and until the removed resources have stopped.</summary>
     public static async Task<ResourceOutcome> WaitAsync(
         ConfigurationClient client, ConfigurationChange change, ChangePreview preview, TimeSpan limit, Action<ResourceOutcome> observe,
         CancellationToken cancellationToken)
@@ -33,6 +33,7 @@ public sealed record ResourceOutcome(
         var restarts = preview.Moves.Where(static move => move.To != 0 && move.From == move.To).Select(static move => move.Name);
         var earlierRuns = preview.Before.Resources.IntersectBy(restarts, static each => each.Name)
             .ToDictionary(static each => each.Name, static each => each.Hold);
+        var present = preview.Before.Resources.Where(static each => !each.Removed).Select(static each => each.Name).ToHashSet();
         var startedAt = client.Time.GetTimestamp();
         var keeperHeardAt = startedAt;
         Dictionary<(string Name, ulong Hold), long> runningSince = [];
@@ -47,19 +48,27 @@ public sealed record ResourceOutcome(
             var mayRecover = isKeeperSilent && client.Time.GetElapsedTime(keeperHeardAt) < SilentKeeperTimeout;
 
             // A consumer starts only when its application connects.
-            var awaited = table.Resources.Where(each => (names.Contains(each.Name) || names.Contains(each.CopyOf))
-                && (IsLeaving(each) || !ResourceDescriptor.Named(each.Type).RunsInClient)).ToList();
-            var pending = awaited.FindAll(each => !table.Quorate || IsLeaving(each) || IsRestartDue(each) || IsSettling(each)
+            var awaited = table.Resources.Where(each => IsLeaving(each)
+                ? MayStillRun(each)
+                : (names.Contains(each.Name) || names.Contains(each.CopyOf)) && !ResourceDescriptor.Named(each.Type).RunsInClient).ToList();
+            var pending = awaited.FindAll(each => !table.Quorate || (IsLeaving(each) && (!each.NeedsOperator || mayRecover))
+                || IsRestartDue(each) || IsSettling(each)
                 || !ResourceConvergence.IsSettled(each) || (mayRecover && !ResourceConvergence.HasReachedTarget(each)));
 
             // The cluster does nothing to a resource on hold, so its state says nothing about the change.
-            var isReached = awaited.Except(pending).ToLookup(static each => each.Held || ResourceConvergence.HasReachedTarget(each));
+            var isReached = awaited.Except(pending)
+                .ToLookup(each => !IsLeaving(each) && (each.Held || ResourceConvergence.HasReachedTarget(each)));
             var outcome = new ResourceOutcome(table, [.. isReached[true]], [.. isReached[false]], pending);
             observe(outcome);
             return outcome;
         }
 
-        bool IsLeaving(ResourceStatus each) => change.RemovesNamedResource && change.Names(each);
+        // A resource that is removed during a hold is left running on purpose.
+        bool IsLeaving(ResourceStatus each) => (change.RemovesNamedResource && change.Names(each))
+            || (each is { Removed: true, Held: false } && present.Contains(each.Name));
+
+        // A removed resource also stays in the table for an absent node that never had it.
+        static bool MayStillRun(ResourceStatus each) => !each.Removed || each.Owner != 0 || each.LostOn.Count + each.UnreachedOn.Count > 0;
 
         bool IsSettling(ResourceStatus each)
         {

@@ -78,6 +78,12 @@ public sealed record ResourceStatus(
     /// <summary>The resource may also be running in another partition, as its configuration allows.</summary>
     public bool MayRunOutside { get; init; }
 
+    /// <summary>The absent or silent nodes that had the resource, and are not known to have stopped it.</summary>
+    public IReadOnlyList<NodeId> LostOn { get; init; } = [];
+
+    /// <summary>The absent nodes that may run the resource with a quorum of their own, which no command of this one reaches.</summary>
+    public IReadOnlyList<NodeId> UnreachedOn { get; init; } = [];
+
     /// <summary>The stable code of <see cref="Reason"/>, from <see cref="ReasonCodes"/>.</summary>
     public string Code { get; init; } = ReasonCodes.Unspecified;
 

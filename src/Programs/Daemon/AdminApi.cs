@@ -120,6 +120,7 @@ internal sealed class AdminApi(
 
         // The ring thread has ended, so the node can be read here.
         response.Unconfirmed.Add(names[true].Except(node.ListStoppedNodes().Select(configuration.GetDisplayName)));
+        response.Unaccounted.Add(node.ListNodesMissedByStop().Select(configuration.GetDisplayName));
         foreach (var resource in node.Resources.Resources.Where(static each => each.ListOccupiedNodes().Any()))
             (resource is { IsHeld: false, PinnedBy: null } ? response.Remaining : response.Held).Add(resource.Spec.Name);
         return response;

@@ -123,7 +123,11 @@ internal sealed class DaemonModules
             parts.Access,
             new LoginApi(
                 parts.Access.AccessControl, new LoginAddresses(CurrentConfiguration, Self, () => Driver.Offered.Api), Self.Name,
-                logins.SaveIfChanged),
+                logins.SaveIfChanged,
+                () => node.QuorumHistory.Current is { } quorum
+                    ? Failover.AbsentNodes.ListUnaccounted(quorum.State, operations.Current.State)
+                        .Select(CurrentConfiguration.GetDisplayName)
+                    : []),
             parts.Witness,
             slowClients,
             new StateDiskMonitor(RingHost, node.StateDirectory, disk, TimeProvider.System),

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Membership.Changes;
 using Membership.Client;
 using Membership.V1;
 using Membership.Web;
@@ -31,18 +32,24 @@ internal sealed record PageAction(string Command, Func<MembershipClient, Cancell
         {
             (_, _, { Standby: { } standby }) => Create(
                 $"node {key} {GetNodeName(table, node)}", isSimulated: true,
-                (daemon, token) => daemon.Resources.SetStandbyAsync(standby.Node, standby.Standby, token)),
+                (daemon, token) => daemon.Resources.SetStandbyAsync(standby.Node, standby.Standby, token),
+                after => standby.Standby ? MissedCommand.Find(after, standby.Node) : null),
             (_, _, { Act: { } act }) => Create(
                 $"resource {key} {act.Name}{(act.Node == 0 ? "" : $" {GetNodeName(table, act.Node)}")}", isSimulated: true,
                 (daemon, token) => daemon.CallAsync(
-                    "Changing the resource", call => daemon.RawResourceService.ActOnResourceAsync(act, call), token)),
+                    "Changing the resource", call => daemon.RawResourceService.ActOnResourceAsync(act, call), token),
+                change => act is { Action: ResourceAction.Stop or ResourceAction.Restart or ResourceAction.Hold }
+                    or { Action: ResourceAction.Move, Node: > 0 }
+                    ? MissedCommand.Find(table, change.Companions.Prepend(change.Resource))
+                    : null),
             ("promote", [[_, ..] name, _], _) when node > 0 => Create(
                 $"resource promote {name} {GetNodeName(table, node)}", isSimulated: false,
-                (daemon, token) => daemon.Resources.PromoteAsync(name, node, token)),
+                (daemon, token) => daemon.Resources.PromoteAsync(name, node, token), static _ => null),
             ("drain" or "enable", [[_, ..] name, [_, ..] server], _) => Create(
                 $"balancer {key} {name} {server}", isSimulated: false,
                 (daemon, token) => daemon.Resources.SetServerModeAsync(
-                    name, server, key == "drain" ? BalancerServerMode.Drained : BalancerServerMode.Enabled, token)),
+                    name, server, key == "drain" ? BalancerServerMode.Drained : BalancerServerMode.Enabled, token),
+                change => key == "drain" ? MissedCommand.Find(table, [change.Resource]) : null),
             ("fence-test", [_], _) when node > 0 => new PageAction(
                 $"mbr fence test {GetNodeName(table, node)}",
                 (daemon, token) => TestFenceDevicesAsync(daemon, node, GetNodeName(table, node), token)),
@@ -50,12 +57,10 @@ internal sealed record PageAction(string Command, Func<MembershipClient, Cancell
         };
     }
 
-    private static PageAction Create(string command, bool isSimulated, Func<MembershipClient, CancellationToken, Task> call) =>
+    private static PageAction Create<T>(
+        string command, bool isSimulated, Func<MembershipClient, CancellationToken, Task<T>> call, Func<T, MissedCommand?> findMissed) =>
         new($"mbr {command}", async (daemon, token) =>
-        {
-            await call(daemon, token);
-            return $"The cluster has accepted `mbr {command}`.";
-        })
+            $"The cluster has accepted `mbr {command}`{(findMissed(await call(daemon, token)) is { } missed ? $", but {missed}" : "")}.")
         { IsSimulated = isSimulated };
 
     private static async Task<string> TestFenceDevicesAsync(

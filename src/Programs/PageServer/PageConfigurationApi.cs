@@ -128,8 +128,11 @@ internal sealed class PageConfigurationApi(ConfigurationClient client, EditBase 
         var workflow = CreateWorkflow(draft);
         try
         {
-            var response = await workflow.CommitAsync(await workflow.PreviewAsync(cancellationToken), ActivationWait, cancellationToken);
-            return response.Unchanged ? new("Nothing has changed.") : await WaitUntilActiveAsync(response.Version, cancellationToken);
+            var preview = await workflow.PreviewAsync(cancellationToken);
+            var response = await workflow.CommitAsync(preview, ActivationWait, cancellationToken);
+            return response.Unchanged
+                ? new("Nothing has changed.")
+                : await WaitUntilActiveAsync(workflow, preview, response.Version, cancellationToken);
         }
         catch (ChangeException error) when (error.Error == ChangeError.Conflict)
         {
@@ -138,12 +141,15 @@ internal sealed class PageConfigurationApi(ConfigurationClient client, EditBase 
     }
 
     /// <summary>No error undoes the commit. The change may even have withdrawn this session's right to read the configuration.</summary>
-    private async Task<DraftOutcome> WaitUntilActiveAsync(ulong version, CancellationToken cancellationToken)
+    private async Task<DraftOutcome> WaitUntilActiveAsync(
+        ChangeWorkflow workflow, ChangePreview preview, ulong version, CancellationToken cancellationToken)
     {
         try
         {
             await client.WaitUntilActiveAsync(version, ActivationWait, static _ => { }, cancellationToken);
-            return new($"Version {version} is active.");
+            return await workflow.FindMissedRevocationAsync(preview, cancellationToken) is { } missed
+                ? new($"Version {version} is active, but {missed}.", Pending: true)
+                : new($"Version {version} is active.");
         }
         catch (Exception error) when (error is ChangeException or MembershipException)
         {

@@ -303,7 +303,9 @@ internal sealed class ResourceTable(TableState state, Dictionary<ulong, IReadOnl
     /// <summary>Describes the table for a forecast, in which every wait has just begun.</summary>
     public FailoverState Describe(bool isLive) => Describe(isLive, new WaitClock());
 
-    public FailoverState Describe(bool isLive, WaitClock clock) => new StatusBuilder(
+    public FailoverState Describe(bool isLive, WaitClock clock) => AbsentNodes.AddTo(BuildState(isLive, clock), state, Quorum);
+
+    private FailoverState BuildState(bool isLive, WaitClock clock) => new StatusBuilder(
         Catalog, state.CreateFencingPolicy(Quorum), Quorum, clock)
     {
         IsLive = isLive,

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Membership.Changes;
 using Membership.Cli.Resources;
 using Membership.Client;
 using Membership.V1;
@@ -74,6 +75,8 @@ internal static class BalancerCommands
                 "changing the server", limit => change(daemon.Resources, balancer.Name, name, limit), cancellationToken);
             var result = await new ServerWaiter(context, daemon, name, waitsUntilIdle).WaitAsync(response, timeout, cancellationToken);
             var server = ServerWaiter.FindServer(result, name);
+            if (timeout > TimeSpan.Zero && server is not { Mode: BalancerServerMode.Enabled, Weight: > 0 } && command.Name != "enable")
+                ChangeErrors.ThrowIfMissed(MissedCommand.Find(table, [result]));
             context.WriteResult(() => BalancerServerJson.From(result.Balancer, server), BalancerFormatter.Describe(result, server));
             return ExitCode.Ok;
         });

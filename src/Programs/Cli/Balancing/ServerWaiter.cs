@@ -45,8 +45,8 @@ internal sealed class ServerWaiter(CommandContext context, MembershipClient daem
         }
     }
 
-    /// <summary>A balancer that is not going to run applies the change at its next start.</summary>
+    /// <summary>A balancer that is not going to run applies the change at its next start. Its last run must have ended.</summary>
     private bool IsDone(ResourceStatus resource) =>
-        resource is { Owner: 0, Wanted: 0 }
+        resource is { Owner: 0, Wanted: 0 } and ({ LostOn.Count: 0 } or { UnreachedOn.Count: > 0 })
         || (FindServer(resource, server) is { Applied: true } found && (!waitsUntilIdle || found.Connections == 0));
 }

@@ -52,6 +52,7 @@ internal sealed class ApplyWorkflow(ManagedConfigurationClient client, ApplyOpti
             {
                 await WaitUntilActiveAsync(response.Version, cancellationToken);
                 await WaitForResourcesAsync(preview, cancellationToken);
+                ChangeErrors.ThrowIfMissed(await workflow.FindMissedRevocationAsync(preview, cancellationToken));
             }
 
             if (IsCommitted) Print(NextSteps.Select(static step => $"next: {step}"));
@@ -78,7 +79,7 @@ internal sealed class ApplyWorkflow(ManagedConfigurationClient client, ApplyOpti
         }
     }
 
-    /// <summary>A slow start is an error only for the resource that the command names.</summary>
+    /// <summary>A slow start is an error only for the resource that the command names. A slow stop of a removed one always is.</summary>
     private async Task WaitForResourcesAsync(ChangePreview preview, CancellationToken cancellationToken)
     {
         HashSet<string> announced = [];
@@ -89,7 +90,7 @@ internal sealed class ApplyWorkflow(ManagedConfigurationClient client, ApplyOpti
             throw new CliException(
                 ErrorCatalogue.ResourceTargetNotReached, ("resource", failed.Name),
                 ("detail", string.Join("; ", _resources.Failed.Select(text.Describe))));
-        if (_resources.Pending.FirstOrDefault(_change.Names) is { } late)
+        if (_resources.Pending.FirstOrDefault(each => each.Removed || _change.Names(each)) is { } late)
             throw new CliException(
                 ErrorCatalogue.ResourceWaitTimedOut, ("resource", late.Name), ("limit", DurationAndSizeText.FormatDuration(options.Wait)),
                 ("detail", text.Describe(late)));

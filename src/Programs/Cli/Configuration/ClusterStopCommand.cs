@@ -36,9 +36,12 @@ internal static class ClusterStopCommand
                 cancellationToken);
             await NodeStopCommand.WaitForExitAsync(context, status, context.Socket, null, limit, cancellationToken);
             context.WriteResult(
-                () => new ClusterStopJson(response.Members, response.Absent, response.Remaining, response.Held, response.Unconfirmed),
+                () => new ClusterStopJson(
+                    response.Members, response.Absent, response.Remaining, response.Held, response.Unconfirmed, response.Unaccounted),
                 string.Join("; ", Describe(status.Cluster, response)));
-            return response.Remaining.Count == 0 ? ExitCode.Ok : ExitCode.Failed;
+            return response.Remaining.Count + response.Unconfirmed.Count + response.Unaccounted.Count == 0
+                ? ExitCode.Ok
+                : ExitCode.Failed;
         });
     }
 
@@ -48,7 +51,8 @@ internal static class ClusterStopCommand
         if (stopped.Count > 0) yield return $"{cluster} was stopped on {NameListFormatter.Join(stopped)}";
         if (response.Unconfirmed.Count > 0) yield return $"the stop is not confirmed on {NameListFormatter.Join(response.Unconfirmed)}";
         if (response.Absent.Count > 0) yield return $"absent and not reached: {NameListFormatter.Join(response.Absent)}";
-        if (response.Remaining.Count > 0) yield return $"{NameListFormatter.Join(response.Remaining)} may still be running";
+        List<string> running = [.. response.Unaccounted, .. response.Remaining];
+        if (running.Count > 0) yield return $"{NameListFormatter.Join(running)} may still be running";
         if (response.Held.Count > 0) yield return $"a hold keeps {NameListFormatter.Join(response.Held)} running";
     }
 }

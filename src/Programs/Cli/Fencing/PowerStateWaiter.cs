@@ -46,8 +46,10 @@ internal sealed class PowerStateWaiter(CommandContext context, MembershipClient 
 
     private static Machine Find(MachineTable table, uint node) => table.Machines.First(machine => machine.Node == node);
 
-    private static bool HasPower(Machine machine) =>
-        machine.State is not (MachineState.ComingBack or MachineState.GoingOff or MachineState.SwitchingOff or MachineState.Missing);
+    private static bool HasPower(Machine machine) => machine is { State: MachineState.Off, WantedOff: true }
+        ? throw new CliException(
+            ErrorCatalogue.PowerStateNotReached, ("node", machine.Name), ("goal", "on"), ("detail", DescribeState(machine)))
+        : machine.State is not (MachineState.ComingBack or MachineState.GoingOff or MachineState.SwitchingOff or MachineState.Missing);
 
     private static bool IsOff(Machine machine)
     {

@@ -139,7 +139,7 @@ internal static class GroupCommands
             await using var daemon = await context.ConnectAsync(cancellationToken);
             await using var joined = await JoinAsync(
                 context, daemon, name, new GroupOptions { WithoutOwnMessages = true, WithoutUpdates = true }, cancellationToken);
-            return await new MessageSender(context, plan).RunAsync(
+            return await new MessageSender(context, daemon, plan).RunAsync(
                 async (payload, token) =>
                 {
                     var receipt = await joined.PostAsync(payload, plan.Level, token);

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Membership.Changes;
 using Membership.V1;
 
 namespace Membership.Cli.Resources;
@@ -20,6 +21,7 @@ internal static class HoldCommands
             if (selection.FindSingle(parse, table) is { } single)
             {
                 var (change, text) = (await HoldAsync(single), new ResourceFormatter(table));
+                ChangeErrors.ThrowIfMissed(MissedCommand.Find(table, change.Companions.Prepend(change.Resource)));
                 context.WriteResult(
                     () => ResourceJson.From(change.Resource, text),
                     $"{single} stays {(change.Companions.Count > 0 ? "as it is" : text.FormatActivity(change.Resource))} "
@@ -30,7 +32,9 @@ internal static class HoldCommands
             // Dependents go first, because each hold pins what is beneath it.
             var names = selection.List(parse, table).ConvertAll(static each => each.Name);
             foreach (var name in Enumerable.Reverse(names)) await HoldAsync(name);
-            WriteSummary(context, await ResourceTableReader.ReadAsync(context, daemon, cancellationToken), names, "held", "also");
+            table = await ResourceTableReader.ReadAsync(context, daemon, cancellationToken);
+            ChangeErrors.ThrowIfMissed(MissedCommand.Find(table, table.Resources.IntersectBy(names, static each => each.Name)));
+            WriteSummary(context, table, names, "held", "also");
             return ExitCode.Ok;
 
             Task<ActOnResourceResponse> HoldAsync(string resource) => context.WithinTimeoutAsync(

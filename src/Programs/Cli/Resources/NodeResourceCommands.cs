@@ -46,16 +46,21 @@ internal static class NodeResourceCommands
             var node = ResourceTableReader.FindNode(before, parse.GetRequiredValue(name)).Node;
             var after = await context.WithinTimeoutAsync(
                 "changing the node", token => change(daemon.Resources, node, token), cancellationToken);
-            var moved = await new ResourceWaiter(context, daemon, timeout).WaitAsync(before, after, cancellationToken);
+            var waiter = new ResourceWaiter(context, daemon, timeout);
+            var moved = await waiter.WaitAsync(before, after, cancellationToken);
             var text = new ResourceFormatter(after);
-            var pinned = after.Resources.Where(each => commandName == "standby" && each.Owner == node && each.PinnedBy.Length > 0).ToList();
+            var pinned = after.Resources
+                .Where(each => commandName == "standby" && each.Owner == node && (each.Held || each.PinnedBy is not ""))
+                .OrderBy(static each => each.PinnedBy.Length == 0).ToList();
             if (pinned is [var first, ..] && timeout > TimeSpan.Zero)
                 throw new CliException(
                     ErrorCatalogue.ResourceTargetNotReached,
                     ("resource", first.Name),
-                    ("detail", $"the node is in standby, but {text.Describe(first)}. Run: mbr resource release {first.PinnedBy}"));
+                    ("detail", $"the node is in standby, but {text.Describe(first)}. "
+                        + $"Run: mbr resource release {(first.PinnedBy is "" ? first.Name : first.PinnedBy)}"));
             var changed = after.Nodes.FirstOrDefault(each => each.Node == node)?.Clone()
                 ?? before.Nodes.First(each => each.Node == node).Clone();
+            if (commandName == "standby") await waiter.WaitUntilVacatedAsync(after, changed, cancellationToken);
             changed.MissingSinceUnixMs = commandName == "confirm-down"
                 ? before.Nodes.First(each => each.Node == node).MissingSinceUnixMs
                 : 0;

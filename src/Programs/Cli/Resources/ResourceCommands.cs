@@ -106,7 +106,8 @@ internal static class ResourceCommands
     /// <summary>Builds <c>resource restart</c>.</summary>
     public static Command CreateRestartCommand(CliHost host) => CreateChangeCommand(
         host, "restart", "Restart a resource and those that run with it, and wait until they are running again.", [],
-        async (resources, _, name, _, token) => (await resources.RestartAsync(name, token), ResourceWaitCondition.Running));
+        async (resources, _, name, _, token) =>
+            (await resources.RestartAsync(name, token), ResourceWaitCondition.Running with { EndsRun = true }));
 
     /// <summary>Builds <c>resource confirm-stopped</c>.</summary>
     public static Command CreateConfirmStoppedCommand(CliHost host)

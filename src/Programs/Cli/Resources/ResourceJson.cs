@@ -17,7 +17,10 @@ internal record ResourceJson(
     [property: JsonPropertyOrder(1)] IEnumerable<ResourceFailuresJson> Failures,
     [property: JsonPropertyOrder(1)] ResourceStopJson? LastStop,
     [property: JsonPropertyOrder(1)] string? PinnedBy,
-    [property: JsonPropertyOrder(1)] string? RootCause) : ResourceSummaryJson(Summary), IJsonDocument
+    [property: JsonPropertyOrder(1)] string? RootCause,
+    [property: JsonPropertyOrder(1), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] IEnumerable<string?>? LostOn,
+    [property: JsonPropertyOrder(1), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] IEnumerable<string?>? UnreachedOn)
+    : ResourceSummaryJson(Summary), IJsonDocument
 {
     JsonTypeInfo IJsonDocument.TypeInfo => ResourcesJsonContext.Default.ResourceJson;
 
@@ -28,7 +31,9 @@ internal record ResourceJson(
         resource.Failures.Select(each => new ResourceFailuresJson(names.GetNodeName(each.Node), each.Count, each.Reason)),
         resource.LastStop is { } stop ? new ResourceStopJson(names.GetNodeName(stop.Node), stop.Code, stop.Reason) : null,
         resource.PinnedBy.Length > 0 ? resource.PinnedBy : null,
-        resource.RootCause.Length > 0 ? resource.RootCause : null);
+        resource.RootCause.Length > 0 ? resource.RootCause : null,
+        resource.LostOn.Count > 0 ? resource.LostOn.Select(names.GetNodeName) : null,
+        resource.UnreachedOn.Count > 0 ? resource.UnreachedOn.Select(names.GetNodeName) : null);
 }
 
 /// <summary>The last stop of a resource that the cluster decided on.</summary>

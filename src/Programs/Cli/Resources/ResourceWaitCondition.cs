@@ -11,6 +11,9 @@ internal sealed record ResourceWaitCondition(Func<ResourceStatus, bool> IsReache
     /// <summary>The command ends a failed stop, which the table shows until the keeper has given the resource up.</summary>
     public bool OverrulesStop { get; init; }
 
+    /// <summary>The command ends the present run, so it fails while another partition may have one.</summary>
+    public bool EndsRun { get; init; }
+
     /// <summary>The ID of the node whose unmanaged copy has to end, or 0.</summary>
     public uint UnmanagedNode { get; init; }
 
@@ -22,11 +25,12 @@ internal sealed record ResourceWaitCondition(Func<ResourceStatus, bool> IsReache
         new(static resource => resource.State is ResourceState.Running or ResourceState.Backup);
 
     /// <summary>The resource is stopped on all nodes.</summary>
-    public static ResourceWaitCondition Stopped { get; } = new(static resource => resource.State is ResourceState.Stopped);
+    public static ResourceWaitCondition Stopped { get; } =
+        new(static resource => resource.State is ResourceState.Stopped) { EndsRun = true };
 
     /// <summary>Creates the goal that the resource is running on the given node.</summary>
     public static ResourceWaitCondition RunningOn(uint node) =>
-        new(resource => resource.State is ResourceState.Running or ResourceState.Backup && resource.Owner == node, node);
+        new(resource => resource.State is ResourceState.Running or ResourceState.Backup && resource.Owner == node, node) { EndsRun = true };
 
     /// <summary>Creates the goal that no probe finds an unmanaged copy on the node, whatever else the resource does.</summary>
     public static ResourceWaitCondition WithoutUnmanagedCopyOn(uint node) => new(static _ => true) { UnmanagedNode = node };

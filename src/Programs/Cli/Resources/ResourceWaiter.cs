@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Membership.Changes;
 using Membership.Client;
 using Membership.Text;
 using Membership.V1;
@@ -57,6 +58,9 @@ internal sealed class ResourceWaiter(CommandContext context, MembershipClient da
                 resources[0],
                 await new RefusedMoveExplainer(context, daemon).ExplainAsync(table, resources[0], goal.Node, cancellationToken));
         var clone = resources[0].CopyOf;
+        if (goal.EndsRun)
+            ChangeErrors.ThrowIfMissed(
+                MissedCommand.Find(table, FindResources(table, [.. names.Union(change.Companions.Select(static each => each.Name))])));
         RequireGoal(table, clone.Length > 0 ? resources.Where(copy => copy.CopyOf == clone) : resources.Take(1), goal);
         RequireGoal(table, resources, ResourceWaitCondition.RestartedBy(change));
         return resources;
@@ -75,6 +79,23 @@ internal sealed class ResourceWaiter(CommandContext context, MembershipClient da
         return FindResources(await WaitUntilPlacedAsync(after, names, cancellationToken), names);
 
         static (ResourceState, uint, uint) GetPlacement(ResourceStatus resource) => (resource.State, resource.Owner, resource.Wanted);
+    }
+
+    /// <summary>Waits until a node in standby runs nothing for the cluster, except what a hold keeps there.</summary>
+    public async Task WaitUntilVacatedAsync(ResourceTable changed, ResourceNode node, CancellationToken cancellationToken)
+    {
+        if (timeout == TimeSpan.Zero) return;
+        var names = changed.Resources.Where(IsLeft).Select(static resource => resource.Name).ToList();
+        var table = names.Count == 0 ? changed : await WaitUntilSettledAsync(changed, names, IsSettled, cancellationToken);
+        if (!node.Present) ChangeErrors.ThrowIfMissed(MissedCommand.Find(table, node.Node));
+        RequireGoal(table, FindResources(table, names), new ResourceWaitCondition(resource => !IsLeft(resource)));
+
+        bool IsLeft(ResourceStatus resource) => resource is { Held: false, PinnedBy: "" }
+            && (resource.LostOn.Contains(node.Node) || (resource.Owner == node.Node && !resource.UnmanagedOn.Contains(node.Node)));
+
+        // Nothing fences a node for a copy that no other resource needs.
+        bool IsSettled(ResourceStatus resource) => !IsLeft(resource) || resource.NeedsOperator || resource.UnreachedOn.Contains(node.Node)
+            || (node.MissingSinceUnixMs > 0 && ResourceFormatter.IsOnUnavailableNode(resource));
     }
 
     /// <summary>Waits until the named resources are as the cluster has placed them, and returns the table that shows it.</summary>

@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using System.Threading.Channels;
 using Membership.Client;
+using Membership.Text;
 using Membership.V1;
 
 namespace Membership.Cli.Ring;
@@ -34,7 +35,7 @@ internal sealed record SendPlan(byte[]? FixedPayload, long Count, int Size, ulon
 internal delegate ValueTask<Func<Task<MulticastReceipt>>> PostMessage(ReadOnlyMemory<byte> payload, CancellationToken cancellationToken);
 
 /// <summary>Sends messages on the raw ring or to a group and prints a line for each receipt, in send order.</summary>
-internal sealed class MessageSender(CommandContext context, SendPlan plan)
+internal sealed class MessageSender(CommandContext context, MembershipClient daemon, SendPlan plan)
 {
     /// <summary>The maximum number of sent messages whose receipt has not been printed yet. At this limit, sending waits.</summary>
     public const int OutstandingMax = 8192;
@@ -48,6 +49,8 @@ internal sealed class MessageSender(CommandContext context, SendPlan plan)
 
     private long _failedMessageCount;
     private string _firstFailure = "";
+    private string _checkedRing = "";
+    private bool _isMinority;
 
     private readonly record struct PendingMessage(int Size, ulong Sha, Func<Task<MulticastReceipt>> Receipt);
 
@@ -117,13 +120,24 @@ internal sealed class MessageSender(CommandContext context, SendPlan plan)
                     await lines.FlushAsync(cancellationToken);
                 var receipt = await context.WithinTimeoutAsync("waiting for a receipt", _ => pending, cancellationToken);
                 System.Buffers.Binary.BinaryPrimitives.WriteUInt64BigEndian(sha, sent.Sha);
-                writer.WriteReceipt(receipt, sent.Size, sha);
+                if (receipt.Failure is null && receipt.RingId != _checkedRing) await CheckQuorumAsync(receipt.RingId, cancellationToken);
+                writer.WriteReceipt(receipt, sent.Size, sha, _isMinority);
                 if (receipt.Failure is { } failure && _failedMessageCount++ == 0)
                     _firstFailure = failure;
                 if (lines.IsFull)
                     await lines.FlushAsync(cancellationToken);
             }
         }
+    }
+
+    /// <summary>Messages are delivered without quorum too, but then only within this partition.</summary>
+    private async Task CheckQuorumAsync(string ring, CancellationToken cancellationToken)
+    {
+        var quorum = await context.WithinTimeoutAsync("reading quorum", daemon.GetQuorumAsync, cancellationToken);
+        (_checkedRing, _isMinority) = (ring, quorum is { Quorate: false, Synchronizing: false });
+        if (!_isMinority) return;
+        var members = NameListFormatter.Join([.. quorum.Members.Where(static each => each.Present).Select(static each => each.Name)]);
+        context.ReportProgress($"warning: this partition has no quorum, so only a minority got the message: {members}");
     }
 
     private static ulong ComputeDigestPrefix(ReadOnlySpan<byte> payload)

@@ -20,6 +20,10 @@ internal sealed record ReceiptJson(
     private const string Sent = "sent";
     private const string Failed = "failed";
 
+    /// <summary>The message was delivered in a partition without quorum.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool Minority { get; init; }
+
     JsonTypeInfo IJsonDocument.TypeInfo => RingJsonContext.Default.ReceiptJson;
 
     public static ReceiptJson From(in MulticastReceipt receipt, int size, ReadOnlySpan<byte> digest) => receipt.Failure is { } reason

@@ -52,7 +52,7 @@ internal static class RingCommands
             await using var stream = await context.WithinTimeoutAsync(
                 "opening the ring", token => daemon.OpenMulticastAsync(pipeline, token), cancellationToken);
             await using var receipts = new WatchStream<MulticastReceipt>(context, null, stream.ReadReceiptsAsync, cancellationToken);
-            return await new MessageSender(context, plan).RunAsync(PostAsync, cancellationToken);
+            return await new MessageSender(context, daemon, plan).RunAsync(PostAsync, cancellationToken);
 
             async ValueTask<Func<Task<MulticastReceipt>>> PostAsync(ReadOnlyMemory<byte> payload, CancellationToken token)
             {

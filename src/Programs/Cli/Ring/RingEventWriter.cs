@@ -55,7 +55,7 @@ internal sealed class RingEventWriter(OutputLineBuffer lines, bool json) : Event
     }
 
     /// <summary>Writes the line for the receipt of a message that this client sent.</summary>
-    public void WriteReceipt(in MulticastReceipt receipt, int size, ReadOnlySpan<byte> sha)
+    public void WriteReceipt(in MulticastReceipt receipt, int size, ReadOnlySpan<byte> sha, bool isMinority)
     {
         if (!IsJson)
         {
@@ -65,6 +65,6 @@ internal sealed class RingEventWriter(OutputLineBuffer lines, bool json) : Event
                   + $"{Convert.ToHexStringLower(sha)}");
             return;
         }
-        Lines.AddJsonLine(ReceiptJson.From(receipt, size, sha));
+        Lines.AddJsonLine(ReceiptJson.From(receipt, size, sha) with { Minority = isMinority && receipt.Failure is null });
     }
 }

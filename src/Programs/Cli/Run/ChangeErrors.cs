@@ -24,6 +24,12 @@ internal static class ChangeErrors
             ("version", subject), ("problem", detail), ("names", detail), ("discard", detail), ("detail", detail));
     }
 
+    /// <summary>Fails a command that an absent node has missed.</summary>
+    public static void ThrowIfMissed(MissedCommand? missed)
+    {
+        if (missed is not null) throw new CliException(ErrorCatalogue.CommandMissedNodes, ("detail", missed), ("node", missed.Nodes[0]));
+    }
+
     private static ErrorEntry GetEntry(ChangeError error) => error switch
     {
         ChangeError.BadArgument => ErrorCatalogue.InvalidCommandLine,

@@ -16,6 +16,7 @@ internal static partial class ErrorCatalogue
         ResourceWaitTimedOut, ResourceTargetNotReached, ReloadTimedOut, InvalidConfiguration,
         ReloadRefused, ResourceGroupsNotMoved, LockLost, CommandNotStarted, LockNotHeld,
         PowerWaitTimedOut, PowerStateNotReached, FenceDevicesUnresponsive, ServerWaitTimedOut, ReloadOfPendingEdit,
+        CommandMissedNodes,
         SlowReaderDisconnected, SendFailed, StreamEnded, Interrupted, GroupReaderDisconnected, GroupJoinRefused,
         FileExists, CannotWriteFile, CannotReadFile, BadKeyFile, OutputFailed, ImportFailed, CannotEditConfiguration,
         ConfigurationEditRejected, FileChangedConcurrently, CaCertificateNotValid,

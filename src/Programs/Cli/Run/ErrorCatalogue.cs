@@ -239,6 +239,11 @@ internal static partial class ErrorCatalogue
         "the change was committed, but the cluster could not carry it out, for the reason above",
         "see mbr why {resource}");
 
+    public static readonly ErrorEntry CommandMissedNodes = new("MB1338", ExitCode.Failed,
+        "{detail}",
+        "the change is in effect here, but an absent node has not left cleanly, been fenced or been confirmed down",
+        "bring {node} back, or power it off and run mbr node confirm-down {node}");
+
     public static readonly ErrorEntry ReloadTimedOut = new("MB1312", ExitCode.TimedOut,
         "the new configuration is not active after {limit}: {state}",
         "a configuration takes effect when all members have read the same file; until then the cluster keeps its current configuration",

@@ -5,6 +5,7 @@ using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Security.Cryptography;
 using Grpc.Core;
+using Membership.Changes;
 using Membership.Client;
 using Membership.Configuration;
 using Membership.V1;
@@ -61,7 +62,7 @@ internal static class LoginCommands
         return new Command("revoke", "End sessions of the page on all nodes. Without the role admin, you can end only your own.") { id, user, all }
             .WithDaemon(host, async (context, parse, cancellationToken) =>
             {
-                var request = new RevokeLoginsRequest { Id = parse.GetValue(id) ?? "", User = parse.GetValue(user) ?? "" };
+                var request = new RevokeLoginsRequest { Id = parse.GetValue(id) ?? "", User = parse.GetValue(user) ?? "", Wait = true };
                 if (((bool[])[request.Id.Length > 0, request.User.Length > 0, parse.GetValue(all)]).Count(static given => given) != 1)
                     throw new CliException(
                         ErrorCatalogue.InvalidCommandLine, ("problem", "give one of SESSION, --user and --all"),
@@ -72,6 +73,7 @@ internal static class LoginCommands
                 context.WriteResult(
                     () => new LoginSessionsJson(ended.Sessions.Select(LoginSessionJson.From)),
                     $"ended: {string.Join(", ", ended.Sessions.Select(static each => $"{each.Id} ({each.User})").DefaultIfEmpty("no session"))}");
+                ChangeErrors.ThrowIfMissed(MissedCommand.By(ended.Unaccounted, "accept the sessions"));
                 return ExitCode.Ok;
             });
     }

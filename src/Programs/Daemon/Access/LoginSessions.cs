@@ -27,6 +27,7 @@ internal sealed class LoginSessions(TimeProvider time)
     private readonly Lock _gate = new();
     private readonly Dictionary<string, LoginSession> _sessions = [];   // by digest; an entry is replaced, never modified
     private readonly Dictionary<string, (LoginSession Session, long CreatedAt)> _links = [];   // by the digest of the code
+    private readonly HashSet<string> _unsentRevocations = [];   // the digests that no report has carried around the ring yet
     private volatile LoginConfiguration? _settings;
 
     /// <summary>Raised after a session was opened or revoked on this node.</summary>
@@ -55,6 +56,16 @@ internal sealed class LoginSessions(TimeProvider time)
                 RemoveExpired();
                 return [.. _sessions.Values.OrderBy(static each => each.CreatedUnixMs).ThenBy(each => each.Id, StringComparer.Ordinal)];
             }
+        }
+    }
+
+    /// <summary>True if every revocation on this node has come back in a report, which the members receive in the same order.</summary>
+    public bool HaveRevocationsBeenSent
+    {
+        get
+        {
+            CollectReports();
+            lock (_gate) return _unsentRevocations.Count == 0;
         }
     }
 
@@ -130,6 +141,7 @@ internal sealed class LoginSessions(TimeProvider time)
             foreach (var (code, _) in _links.Where(link => isSelected(link.Value.Session)).ToList()) _links.Remove(code);
             ended = [.. _sessions.Values.Where(each => !each.Revoked && isSelected(each))];
             foreach (var session in ended) _sessions[session.Digest] = new LoginSession(session) { Revoked = true };
+            _unsentRevocations.UnionWith(ended.Select(static session => session.Digest));
         }
 
         if (ended.Count > 0) Changed?.Invoke();
@@ -147,6 +159,7 @@ internal sealed class LoginSessions(TimeProvider time)
                 // Several nodes may reach the limit at the same time. A session that finds no room is not valid on this node.
                 if (_sessions.ContainsKey(session.Digest) ? session.Revoked : _sessions.Count < 2 * TotalMax)
                     _sessions[session.Digest] = session;
+                if (session.Revoked) _unsentRevocations.Remove(session.Digest);
             }
         }
     }
@@ -170,6 +183,7 @@ internal sealed class LoginSessions(TimeProvider time)
     private void RemoveExpired()
     {
         foreach (var (digest, _) in _sessions.Where(each => each.Value.ExpiresUnixMs <= Now).ToList()) _sessions.Remove(digest);
+        _unsentRevocations.RemoveWhere(digest => !_sessions.ContainsKey(digest));
         foreach (var (code, _) in _links.Where(link => time.GetElapsedTime(link.Value.CreatedAt) >= LinkLifetime).ToList())
             _links.Remove(code);
     }

@@ -165,7 +165,7 @@ internal sealed class ResourceApi(
         Proto.ConfirmNodeDownRequest request, ServerCallContext context)
     {
         var node = FindNode(request.Node, Current.State.Awaited.Select(static absence => absence.Node));
-        if (!Current.State.IsPrimary) throw ResourceOperationSubmitter.CreateNotQuorateError();
+        await operations.RequirePrimaryAsync(context.CancellationToken);
         if (await FindObserverOfDaemon(node, context.CancellationToken).WithStoppedAsRpcError() is { } observer)
             throw getQuorum()?.View?.Members.Any(member => member.Node == node) == true ? RefuseMember() : Refuse(
                 $"its daemon still exists, because its host has just answered {NameOf(observer)} on that daemon's connection. "

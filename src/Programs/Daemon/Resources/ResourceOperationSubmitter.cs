@@ -30,7 +30,7 @@ internal sealed class ResourceOperationSubmitter(RingHost host, ResourceHistory 
     /// <exception cref="RpcException">The operation was not applied, or its outcome is unknown.</exception>
     public async Task<ResourceSnapshot> SubmitAsync(Operation operation, string? withdrawReason, CancellationToken cancellationToken)
     {
-        if (!Current.State.IsPrimary) throw CreateNotQuorateError();
+        await RequirePrimaryAsync(cancellationToken);
         var (number, done) = await host.InvokeAsync(loop => Submit(loop, operation), cancellationToken).WithStoppedAsRpcError();
         try
         {
@@ -62,11 +62,41 @@ internal sealed class ResourceOperationSubmitter(RingHost host, ResourceHistory 
         return Current;
     }
 
+    /// <summary>Throws unless this node's view makes decisions. Without resources, the first command has to start that.</summary>
+    public async Task RequirePrimaryAsync(CancellationToken cancellationToken)
+    {
+        if (Current.State is { IsPrimary: false, Resources.Count: 0 }
+            && await host.InvokeAsync(BeginUse, cancellationToken).WithStoppedAsRpcError())
+        {
+            using var limit = new CancellationTokenSource(OperationTimeout, time);
+            using var linked = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellationToken);
+            try
+            {
+                for (var known = Current; !known.State.IsPrimary; known = Current)
+                    await resourceStates.WaitForNewerRevisionAsync(known.Revision, linked.Token);
+            }
+            catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
+            {
+                throw CreateNotQuorateError();
+            }
+        }
+
+        if (!Current.State.IsPrimary) throw CreateNotQuorateError();
+    }
+
     /// <summary>Creates the error for an operation that is refused because this node's view makes no decisions.</summary>
     public static RpcException CreateNotQuorateError() => RichError.Of(
         StatusCode.FailedPrecondition, "NOT_QUORATE",
         "this node cannot change resources now: it has no quorum, or the members are still synchronizing their state. "
         + "Run `mbr status` to see which.").ToException();
+
+    /// <summary>Returns false without quorum.</summary>
+    private static bool BeginUse(RingLoop loop)
+    {
+        if (!loop.Node.Quorum.IsQuorate) return false;
+        loop.Node.BeginUsingResources(loop.Now, loop);
+        return true;
+    }
 
     private (ulong Number, Task Done) Submit(RingLoop loop, Operation operation)
     {

@@ -115,7 +115,21 @@ internal sealed class ResourceStateMapper(CurrentConfiguration configuration, Qu
             .Where(node => configuration.Value.Nodes.All(configured => configured.Id != node))
             .Order();
 
-    public Proto.ResourceStatus ToProto(ResourceStatus resource) => new()
+    public Proto.ResourceStatus ToProto(ResourceStatus resource) => Map(QualifyStop(resource));
+
+    /// <summary>A resource does not count as stopped while a node that lacks the command may run it.</summary>
+    private static ResourceStatus QualifyStop(ResourceStatus resource) =>
+        resource is { IsStopped: true, State: ResourceState.Stopped, UnreachedOn: [var node, ..] }
+            ? resource with
+            {
+                State = ResourceState.Unknown,
+                Reason = $"it is stopped in this partition, but node {node} is absent, has not got the command and may run it",
+                Code = ReasonCodes.MayHaveActed,
+                Outlook = new Outlook.Needs([.. Remedy.BringBack(node), new Remedy(RemedyKind.ConfirmDown, node)]),
+            }
+            : resource;
+
+    private Proto.ResourceStatus Map(ResourceStatus resource) => new()
     {
         Name = resource.Spec.Name,
         Type = resource.Spec.Type,
@@ -172,6 +186,9 @@ internal sealed class ResourceStateMapper(CurrentConfiguration configuration, Qu
         PinnedBy = resource.PinnedBy ?? "",
         RootCause = resource.RootCause ?? "",
         UnmanagedOn = { UnmanagedCopies.FindNodes(resource).Select(static node => (uint)node.Value) },
+        LostOn = { resource.LostOn.Select(static node => (uint)node.Value) },
+        UnreachedOn = { resource.UnreachedOn.Select(static node => (uint)node.Value) },
+        Removed = resource.IsRemoved,
         AwaitedProbes = { resource.AwaitedProbes.Select(static node => (uint)node.Value) },
         NotReady =
         {
@@ -214,7 +231,7 @@ internal sealed class ResourceStateMapper(CurrentConfiguration configuration, Qu
     private Proto.ResourceStatus ToProto(ResourceSnapshot known, ResourceStatus resource, OutlookMapper outlooks)
     {
         var (mapped, quorum) = (ToProto(GetVisibleStatus(known, resource)), quorumStates.Current?.State);
-        mapped.Outlook = known.State.IsPrimary ? outlooks.ToProto(resource.Outlook)
+        mapped.Outlook = known.State.IsPrimary ? outlooks.ToProto(QualifyStop(resource).Outlook)
             : quorum is { IsQuorate: false } ? names.GetOutlook(quorum, known.Now)
             : outlooks.ToProto(QuorumOutlook.AwaitDecision(quorum, known.State.ViewEndedAt));
         return mapped;
@@ -231,6 +248,7 @@ internal sealed class ResourceStateMapper(CurrentConfiguration configuration, Qu
         KeeperMissing = known.State.Resources.Count > 0 && known.State.WithoutKeeper.Contains(node),
         StaysOff = known.State.PermanentlyDown.Contains(node),
         LeftCleanly = known.State.LeftCleanly.Contains(node),
+        Unaccounted = quorumStates.Current is { } quorum && AbsentNodes.ListUnaccounted(quorum.State, known.State).Contains(node),
         MissingSinceUnixMs = known.GetMissingSince(node)?.ToUnixTimeMilliseconds() ?? 0,
         Attributes = { configuration.Value.FindNode(node)?.Attributes.ToDictionary() ?? [] },
         TransientAttributes = { GetTransientAttributes(known.State, node) },

@@ -13,9 +13,13 @@ namespace Membership.Daemon.Web;
 
 /// <summary>Implements LoginService (proto/membership/v1/login.proto).</summary>
 /// <param name="save">Writes the sessions to the state directory.</param>
-internal sealed class LoginApi(AccessControl access, LoginAddresses addresses, string localNode, Action save)
+/// <param name="listUnaccounted">Returns the names of the absent nodes that may be running.</param>
+internal sealed class LoginApi(
+    AccessControl access, LoginAddresses addresses, string localNode, Action save, Func<IEnumerable<string>> listUnaccounted)
     : LoginService.LoginServiceBase, IDaemonModule
 {
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
+
     void IDaemonModule.MapServices(IEndpointRouteBuilder services) => services.MapGrpcService(this);
 
     public override Task<CreateLoginResponse> CreateLogin(CreateLoginRequest request, ServerCallContext context)
@@ -83,7 +87,7 @@ internal sealed class LoginApi(AccessControl access, LoginAddresses addresses, s
         return Task.FromResult(new ListLoginsResponse { Sessions = { visible.Select(Describe) } });
     }
 
-    public override Task<RevokeLoginsResponse> RevokeLogins(RevokeLoginsRequest request, ServerCallContext context)
+    public override async Task<RevokeLoginsResponse> RevokeLogins(RevokeLoginsRequest request, ServerCallContext context)
     {
         var isPermitted = SelectPermitted(access.Identify(context));
         var ended = access.Logins.Revoke(session =>
@@ -93,7 +97,11 @@ internal sealed class LoginApi(AccessControl access, LoginAddresses addresses, s
                 StatusCode.NotFound, "LOGIN_NOT_FOUND",
                 $"there is no open session {Printable.Quote(request.Id)} that you may end. See mbr page sessions.").ToException();
         save();
-        return Task.FromResult(new RevokeLoginsResponse { Sessions = { ended.Select(Describe) } });
+
+        // A member that has just frozen holds the report up until it has left the view.
+        while (request.Wait && !access.Logins.HaveRevocationsBeenSent)
+            await Task.Delay(PollInterval, TimeProvider.System, context.CancellationToken);
+        return new RevokeLoginsResponse { Sessions = { ended.Select(Describe) }, Unaccounted = { listUnaccounted() } };
     }
 
     /// <summary>The page server's account gets no key with which it would have a role of its own.</summary>
