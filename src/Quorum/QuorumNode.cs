@@ -372,6 +372,7 @@ public sealed partial class QuorumNode
         NodesBlockingUpgrade = isSynchronizing ? [] : FindNodesBlockingUpgrade(view),
         NodesQuorateAlone = NodesQuorateAlone,
         PossiblyActiveAbsentNodes = decision.IsQuorate ? Record.UnaccountedNodes : [],
+        NodesThatAnnouncedLeave = _nodesLeftCleanly.Count == 0 ? [] : _nodesLeftCleanly.ToArray(),
     };
 
     private void PublishState(QuorumState state, IQuorumEffects effects)

@@ -221,6 +221,7 @@ public sealed class GroupTests
     private static FakeDaemon CreateOrderingDaemon(Func<ulong, Receipt>? receipt = null)
     {
         var daemon = CreateDaemon();
+        daemon.QuorumStates.Add(new() { Quorate = true });
         ulong counter = 0;
         receipt ??= static number => new Receipt { Counter = number, RingId = "1.2a.9f3c51d0", Seq = number + 6, Index = 2, TNs = 30 };
         daemon.OnGroupRequest = (_, request) => request.RequestCase switch
@@ -289,6 +290,19 @@ public sealed class GroupTests
             requests.Select(static request => request.RequestCase));
         Assert.Equal("chat", requests[1].Join.Group);
         Assert.Equal(DeliveryLevel.Safe, requests[2].Send.Level);
+    }
+
+    [Fact]
+    public async Task Send_without_quorum_succeeds_and_says_once_that_only_a_minority_got_the_messages()
+    {
+        var daemon = CreateOrderingDaemon();
+        daemon.QuorumStates.Add(new() { Members = { new QuorumMember { Name = "n1", Present = true }, new QuorumMember { Name = "n2" } } });
+
+        var text = await Run(daemon, "group", "send", "chat", "--count", "2");
+        var json = await Run(daemon, "group", "send", "chat", "--count", "1", "--json");
+
+        Assert.Equal((0, "warning: this partition has no quorum, so only a minority got the message: n1\n"), (text.ExitCode, text.Error));
+        Assert.Equal((0, true), (json.ExitCode, json.Json.GetProperty("minority").GetBoolean()));
     }
 
     [Fact]

@@ -34,7 +34,7 @@ public sealed class StopConfirmationTests
 
     [Theory]
     [InlineData("cluster stop --yes", "was stopped on n2; the stop is not confirmed on n1; db may still be running")]
-    [InlineData("cluster stop --yes --json", """{"members":["n1","n2"],"absent":[],"remaining":["db"],"held":[],"unconfirmed":["n1"]}""")]
+    [InlineData("cluster stop --yes --json", """{"members":["n1","n2"],"absent":[],"remaining":["db"],"held":[],"unconfirmed":["n1"],""")]
     public async Task Cluster_stop_names_the_nodes_that_were_not_seen_to_stop(string command, string text)
     {
         var daemon = new FakeDaemon
@@ -45,6 +45,26 @@ public sealed class StopConfirmationTests
         daemon.OnLeave = () => daemon.ErrorForAllCalls = FakeDaemon.CreateRpcError(StatusCode.Unavailable, "gone");
 
         var run = await MbrRun.RunWithSetupAsync(new MbrSetup(FakeConnector.ForDaemon(daemon)), command.Split(' '));
+
+        Assert.Equal(1, run.ExitCode);
+        Assert.Contains(text, run.Output, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(true, "was stopped on n1; the stop is not confirmed on n2")]
+    [InlineData(false, "absent and not reached: n2; n2 may still be running")]
+    public async Task Cluster_stop_fails_for_a_node_without_resources_that_may_be_running(bool wasMember, string text)
+    {
+        var daemon = new FakeDaemon
+        {
+            Status = SampleClusterStatuses.Healthy(),
+            ClusterStopResult = wasMember
+                ? new StopClusterResponse { Members = { "n1", "n2" }, Unconfirmed = { "n2" } }
+                : new StopClusterResponse { Members = { "n1" }, Absent = { "n2" }, Unaccounted = { "n2" } },
+        };
+        daemon.OnLeave = () => daemon.ErrorForAllCalls = FakeDaemon.CreateRpcError(StatusCode.Unavailable, "gone");
+
+        var run = await MbrRun.RunWithSetupAsync(new MbrSetup(FakeConnector.ForDaemon(daemon)), "cluster", "stop", "--yes");
 
         Assert.Equal(1, run.ExitCode);
         Assert.Contains(text, run.Output, StringComparison.Ordinal);

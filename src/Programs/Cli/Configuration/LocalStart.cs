@@ -13,7 +13,7 @@ internal static class LocalStart
         var check = await ConfigurationCheck.CheckAsync(file, DurableFile.Read(file), null);
         if (check.Errors is [var error, ..]) throw new CliException(ErrorCatalogue.ProposedConfigurationInvalid, ("detail", $"{error}"));
         foreach (var warning in await AddedWarnings.ListAsync(node.Find(node.ReadState().InstalledVersion)?.File ?? [], check))
-            context.ReportProgress($"warning: {warning}");
+            context.Warn(warning.ToString());
         string[] next =
         [
             "do the same on the other nodes that cannot join, and run systemctl restart membershipd on each",

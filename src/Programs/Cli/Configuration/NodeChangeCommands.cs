@@ -118,7 +118,7 @@ internal static class NodeChangeCommands
         foreach (var warning in AddedWarnings.List(
             ConfigurationReader.Read(file, before.Encode(before.Text), null),
             ConfigurationReader.Read(file, before.Encode(change.Text), null)))
-            context.ReportProgress($"warning: {warning}");
+            context.Warn(warning.ToString());
         if (!isDryRun)
             before.Replace(change.Text);
         var lines = RedactedDiff.HideSecrets(LineChange.Diff(before.Text, change.Text), before.Text, change.Text);

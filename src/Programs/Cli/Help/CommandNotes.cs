@@ -7,6 +7,7 @@ internal static class CommandNotes
     public static readonly (string Command, string Text)[] All =
     [
         ("problem hide", "The longest duration is 30 days."),
+        ("page revoke", "The exit code is 1 if an absent node may be running, because it accepts the sessions until it rejoins."),
         ("alert test", "The exit code is 1 if a receiver did not accept the test. Any node may have to send alerts, so test on each."),
         ("whatif",
             "Failures and recoveries are simulated together, starting from the current state, and operator commands follow them. The "
@@ -44,9 +45,12 @@ internal static class CommandNotes
         ("node remove",
             "A comment in the file keeps the node's id from being reused. A node that is added again under its old name gets its old "
             + "id."),
-        ("cluster stop", "Absent nodes are not stopped, and only this node's clients can object. Resources on hold keep running."),
+        ("cluster stop",
+            "Absent nodes are not stopped, and only this node's clients can object. Resources on hold keep running. The exit code is 1 "
+            + "if any other resource or a daemon may still be running. A node that has left cleanly, was fenced or is confirmed down "
+            + "does not count."),
         ("node stop", "Without `--force`, the stop is also refused while a hold pins a resource on the node."),
-        ("node standby", "Resources that a hold keeps on the node stay there, and the command names them."),
+        ("node standby", "The exit code is 1 if a hold keeps a resource on the node, or the node is absent and may still run one."),
         ("node confirm-down",
             "The confirmation covers only the current absence, and also works for a node that was removed from the configuration. "
             + "Confirm again if the nodes that received it are stopped. Without quorum, it is withdrawn after 30 s. "
@@ -69,6 +73,9 @@ internal static class CommandNotes
         ("check resources", "The check is also critical without quorum, and warns about a resource on hold that is not working."),
         ("doctor", "Notes, such as an exclusive resource without fencing, do not affect the exit code."),
         ("group watch", "If the daemon disconnects the watch, the command prints a `cut` line with the values for `--after` and `--boot`."),
+        ("group send",
+            "Messages are delivered without quorum too. The command then warns that only a minority got them, or adds `minority: true` "
+            + "to their JSON lines, and exits with 0. So does `ring send`."),
         ("bench", "With `--rate`, the messages that have become due are sent in one batch each millisecond."),
         ("record", "The recording covers the current view and earlier views, up to 2 MiB."),
         ("config import", "Exits with 65 if the result is invalid, or lacks a resource or the fencing of a node."),

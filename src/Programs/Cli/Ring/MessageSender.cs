@@ -137,7 +137,7 @@ internal sealed class MessageSender(CommandContext context, MembershipClient dae
         (_checkedRing, _isMinority) = (ring, quorum is { Quorate: false, Synchronizing: false });
         if (!_isMinority) return;
         var members = NameListFormatter.Join([.. quorum.Members.Where(static each => each.Present).Select(static each => each.Name)]);
-        context.ReportProgress($"warning: this partition has no quorum, so only a minority got the message: {members}");
+        context.Warn($"this partition has no quorum, so only a minority got the message: {members}");
     }
 
     private static ulong ComputeDigestPrefix(ReadOnlySpan<byte> payload)

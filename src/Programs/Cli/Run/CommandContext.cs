@@ -107,4 +107,10 @@ internal sealed record CommandContext(CliHost Host, string Socket, TimeSpan Time
             throw DaemonErrors.Translate(failure, socket);
         }
     }
+
+    /// <summary>Writes a warning to standard error, which is reserved for an error's document in JSON mode.</summary>
+    public void Warn(string text)
+    {
+        if (!Json) Host.Error.WriteLine(Escape.ForTerminal($"warning: {text}"));
+    }
 }

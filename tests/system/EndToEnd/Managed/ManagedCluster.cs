@@ -125,8 +125,11 @@ internal sealed class ManagedCluster : IAsyncDisposable
         return state.GetProperty("version").GetInt32();
     }
 
-    /// <summary>Asserts that every node has the original file with this suffix.</summary>
-    public void AssertFiles(string suffix) => Assert.All(Nodes, node => Assert.Equal(Original + suffix, Read(node)));
+    /// <summary>Asserts that every node has the original file with this suffix, apart from the version stamp.</summary>
+    public void AssertFiles(string suffix) => Assert.All(Nodes, node => Assert.Equal(Original + suffix, RemoveStamp(Read(node))));
+
+    public static string RemoveStamp(string file) =>
+        string.Join('\n', file.Split('\n').Where(static line => !line.StartsWith("# mbr: version ", StringComparison.Ordinal)));
 
     public ValueTask DisposeAsync() => Daemons.DisposeAsync();
 }

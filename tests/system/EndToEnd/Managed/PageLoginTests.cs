@@ -117,7 +117,7 @@ public sealed class PageLoginTests
 
         // n3 misses the revocation, and all that know of it restart before n3 returns.
         daemons.Daemon(3).Pause();
-        await pages.Cluster.RunAsync(1, $"page revoke {id}", 0, $"ended: {id} (root)");
+        await pages.Cluster.RunAsync(1, $"page revoke {id} --timeout 50s", 1, $"ended: {id} (root)", "has not reached n3");
         await pages.ExpectAsync(Unauthorized, 1, token, "GET history");
         daemons.Kill(1);
         daemons.Kill(2);

@@ -66,7 +66,7 @@ public sealed class UnwritableConfigurationTests
         }
 
         await cluster.RunAsync(1, apply, 0, "n3: installed version 1");
-        Assert.All(ReadFiles(), file => Assert.Equal(cluster.Original + "# one\n", file));
+        Assert.All(ReadFiles(), file => Assert.Equal(cluster.Original + "# one\n", ManagedCluster.RemoveStamp(file)));
 
         IEnumerable<string> ReadFiles() => ManagedCluster.Nodes.Select(node => File.ReadAllText(root + cluster.GetPath(node)));
     }
