@@ -246,7 +246,8 @@ internal sealed class FakeDaemon
     private sealed class FakeQuorumService(FakeDaemon daemon) : QuorumService.QuorumServiceBase
     {
         public override Task<GetQuorumResponse> GetQuorum(GetQuorumRequest request, ServerCallContext context) =>
-            daemon.RespondAsync(() => daemon.QuorumStates is [.., var last] ? new GetQuorumResponse { Quorum = last } : null, context);
+            daemon.RespondAsync(
+                () => new GetQuorumResponse { Quorum = daemon.QuorumStates.LastOrDefault() ?? new() { Quorate = true } }, context);
 
         public override async Task WatchQuorum(
             WatchQuorumRequest request, IServerStreamWriter<WatchQuorumResponse> responseStream, ServerCallContext context)

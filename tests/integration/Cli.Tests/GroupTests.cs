@@ -221,7 +221,6 @@ public sealed class GroupTests
     private static FakeDaemon CreateOrderingDaemon(Func<ulong, Receipt>? receipt = null)
     {
         var daemon = CreateDaemon();
-        daemon.QuorumStates.Add(new() { Quorate = true });
         ulong counter = 0;
         receipt ??= static number => new Receipt { Counter = number, RingId = "1.2a.9f3c51d0", Seq = number + 6, Index = 2, TNs = 30 };
         daemon.OnGroupRequest = (_, request) => request.RequestCase switch

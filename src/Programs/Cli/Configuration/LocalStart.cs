@@ -12,8 +12,9 @@ internal static class LocalStart
         if (!node.Files.IsManaged) throw new CliException(ErrorCatalogue.NotManaged);
         var check = await ConfigurationCheck.CheckAsync(file, DurableFile.Read(file), null);
         if (check.Errors is [var error, ..]) throw new CliException(ErrorCatalogue.ProposedConfigurationInvalid, ("detail", $"{error}"));
-        foreach (var warning in await AddedWarnings.ListAsync(node.Find(node.ReadState().InstalledVersion)?.File ?? [], check))
-            context.Warn(warning.ToString());
+
+        // A repair must not depend on the stored versions, so every warning counts as new.
+        foreach (var warning in check.Warnings) context.Warn(warning.ToString());
         string[] next =
         [
             "do the same on the other nodes that cannot join, and run systemctl restart membershipd on each",
