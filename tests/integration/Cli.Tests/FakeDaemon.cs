@@ -55,7 +55,7 @@ internal sealed class FakeDaemon
     public ConcurrentQueue<(byte[] Payload, DeliveryLevel Level)> ReceivedMulticasts { get; } = [];
 
     /// <summary>
-    /// The quorum states that WatchQuorum streams. GetQuorum returns the last one, and never completes if the list is empty.
+    /// The quorum states that WatchQuorum streams. GetQuorum returns the last one, or a quorate state if the list is empty.
     /// </summary>
     public List<Quorum> QuorumStates { get; } = [];
 
