@@ -18,7 +18,7 @@ public sealed class AddedWarningsTests
     private static ConfigurationResult Read(string resources)
     {
         var items = resources.Split(' ').Select(static name =>
-            $"  - {{ name: {name.TrimEnd('!')}, type: consumer{(name.EndsWith('!') ? ", failback: never" : "")} }}\n");
+            $"  - {{ name: {name.TrimEnd('!')}, type: consumer{(name.EndsWith('!') ? ", failback: always" : "")} }}\n");
         var text = "cluster: c\nkey_file: k\nnodes: [{ name: n1, id: 1, links: [\"10.0.0.1:5405\"] }]\nresources:\n" + string.Concat(items);
         var result = ConfigurationReader.Read("m.yaml", Encoding.UTF8.GetBytes(text), null);
         Assert.Empty(result.Errors);

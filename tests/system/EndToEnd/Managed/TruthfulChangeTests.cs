@@ -55,7 +55,7 @@ public sealed class TruthfulChangeTests : IAsyncLifetime, IAsyncDisposable
     public async Task Preview_has_only_the_warnings_that_its_change_adds()
     {
         const string Warning = "has no effect without prefer";
-        await _cluster.RunAsync(1, "resource add a consumer failback=never --yes", 0, Warning);
+        await _cluster.RunAsync(1, "resource add a consumer failback=always --yes", 0, Warning);
         var draft = _cluster.PrepareFile(_cluster.Read(1).Replace(
             "resources:\n",
             "resources:\n  - { name: b, type: process, command: [/bin/sleep, \"600\"], environment: { A: \"${secret_file:b.secret}\" } }\n",
