@@ -3,6 +3,7 @@ using Membership.Keeper.Mounts;
 using Membership.Keeper.Watchdog;
 using Membership.Linux;
 
+CoreFiles.Prevent();
 try
 {
     if (args is [BlockReader.Option, var device]) return BlockReader.Run(device, Console.Error);

@@ -11,9 +11,17 @@ public readonly ref partial struct FileSystemIdentity
     private readonly uint _earlierUser;
     private readonly uint _earlierGroup;
 
-    public FileSystemIdentity(UserAccount account) => (_earlierGroup, _earlierUser) = (SetGroup(account.GroupId), SetUser(account.Id));
+    public FileSystemIdentity(UserAccount account)
+    {
+        (_earlierGroup, _earlierUser) = (SetGroup(account.GroupId), SetUser(account.Id));
+        CoreFiles.Prevent();
+    }
 
-    public void Dispose() => _ = (SetUser(_earlierUser), SetGroup(_earlierGroup));
+    public void Dispose()
+    {
+        _ = (SetUser(_earlierUser), SetGroup(_earlierGroup));
+        CoreFiles.Prevent();
+    }
 
     [LibraryImport("libc", EntryPoint = "setfsuid")]
     private static partial uint SetUser(uint user);

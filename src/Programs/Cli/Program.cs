@@ -1,6 +1,8 @@
 using Membership.Cli;
 using Membership.Cli.Locks;
+using Membership.Linux;
 
+CoreFiles.Prevent();
 if (args is [LockedCommandGuard.CommandName, var descriptor]) return LockedCommandGuard.Run(descriptor);
 
 // The runtime reports the resolved executable, so the name of the symlink used to start it must come from the kernel.

@@ -1,6 +1,7 @@
 using System.Reflection;
 using Membership.Corosync;
 using Membership.Corosync.Hosting;
+using Membership.Linux;
 
 const string DefaultSocket = "/run/membership/api.sock";
 const string Help = $"""
@@ -17,6 +18,7 @@ const string Help = $"""
     Exit codes: 0 stopped, 64 usage, 69 daemon lost or libqb missing, 70 internal error, 74 I/O error, 75 corosync is running, 77 not root.
     """;
 
+CoreFiles.Prevent();
 try
 {
     var isIndependent = args.Contains("--independent");

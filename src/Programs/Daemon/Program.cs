@@ -3,7 +3,9 @@ using Membership.Daemon;
 using Membership.Daemon.History;
 using Membership.Daemon.Witness.Server;
 using Membership.KeeperContract;
+using Membership.Linux;
 
+CoreFiles.Prevent();
 try
 {
     var line = CommandLine.Parse(args);

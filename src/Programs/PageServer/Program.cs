@@ -2,9 +2,11 @@
 using System.Net;
 using System.Runtime.InteropServices;
 using Membership.Client;
+using Membership.Linux;
 using Membership.Page;
 using Membership.Web;
 
+CoreFiles.Prevent();
 using var stop = new CancellationTokenSource();
 using var onInterrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, Stop);
 using var onTerminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, Stop);

@@ -26,7 +26,7 @@ internal static class HeartbeatDirectives
         ("apiauth", "access is controlled by api.roles"),
         ("logfile debugfile logfacility use_logd conn_logd_time debug log_badpack syslogmsgfmt",
             "membershipd logs to the journal; see its --log-format and --log-level options"),
-        ("coredumps coreroot", "core dumps are controlled by the service manager (LimitCORE=)"),
+        ("coredumps coreroot", "the programs write no core files unless MEMBERSHIP_CORE_FILES=1 is set"),
         ("realtime rtprio", "the ring thread requests nice value -5"),
         ("compression compression_threshold traditional_compression", "messages are not compressed"),
         ("env", "set a program's variables in the environment: setting of its resource"),

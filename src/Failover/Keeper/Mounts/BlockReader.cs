@@ -15,7 +15,8 @@ internal static class BlockReader
     private const int BlockBytes = 4096;
 
     /// <summary>A native keeper runs its own image, because an upgrade or a downgrade may have replaced the file.</summary>
-    private static readonly string Program = RuntimeFeature.IsDynamicCodeSupported
+    /// <remarks>A child can follow that link only with CAP_SYS_PTRACE; see <see cref="CoreFiles"/>.</remarks>
+    private static readonly string Program = RuntimeFeature.IsDynamicCodeSupported || !OwnCapabilities.MayTrace
         ? Path.Join(AppContext.BaseDirectory, "membership-keeper")
         : $"/proc/{Environment.ProcessId}/exe";
 
