@@ -33,8 +33,7 @@ internal sealed partial class ContainerReader() : ResourceReader(Table)
         },
         new("environment", MapOf(Scalar))
         {
-            Meaning = "Variables inside the container, in addition to `MEMBERSHIP_NODE` and `MEMBERSHIP_RESOURCE`. The runtime's command "
-                + "line shows them to the node's users, so pass secrets in a volume or with `--env-file`.",
+            Meaning = "Variables inside the container, in addition to `MEMBERSHIP_NODE` and `MEMBERSHIP_RESOURCE`.",
             MayHoldSecrets = true,
         },
         new("volumes", ListOf(AnyText))

@@ -24,8 +24,7 @@ internal sealed class InterfaceMemory
     /// <param name="runtimeDirectory">Holds the file unless the keeper's unit has a state directory, which survives a reboot.</param>
     public InterfaceMemory(string runtimeDirectory, Action<string> log)
     {
-        var state = Environment.GetEnvironmentVariable("STATE_DIRECTORY");
-        (_path, _log) = (Path.Join(Path.GetFileName(state) == "membership-keeper" ? state : runtimeDirectory, "interfaces"), log);
+        (_path, _log) = (Path.Join(DurableLocation.Find(runtimeDirectory), "interfaces"), log);
         try
         {
             foreach (var line in File.Exists(_path) ? File.ReadAllLines(_path) : [])

@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text.Json;
 using System.Text.RegularExpressions;
 using Membership.Keeper.Processes;
 using Membership.Keeper.Systemd;
@@ -38,6 +39,31 @@ internal sealed partial class ContainerEngine(
             : throw new ResourceException($"{program.Name} did not report the container's state{QuoteLastLine(text)}");
     }
 
+    /// <summary>Returns null if the container does not exist.</summary>
+    /// <param name="name">The name that the cluster gives the container.</param>
+    public async Task<ContainerDetails?> FindDetailsAsync(string id, string name, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        var (status, text) =
+            await TryRunAsync(["container", "inspect", "--format", $"json {ContainerDetails.Template}", id], timeout, cancellationToken);
+        if (status.IsSuccess) return ContainerDetails.Parse(ReadJson(text), name);
+        return await ExistsAsync(id, timeout, cancellationToken)
+            ? throw new ResourceException($"{program.Name} container inspect {status}{QuoteLastLine(text)}")
+            : null;
+    }
+
+    /// <summary>Returns the paths that an image declares as volumes, or null if the engine cannot inspect the image.</summary>
+    public async Task<List<string>?> FindDeclaredVolumesAsync(string image, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        // Some versions of docker refuse a template that names a field which the image lacks.
+        var (status, text) =
+            await TryRunAsync(["image", "inspect", "--format", "json {{json .Config}}", image], timeout, cancellationToken);
+        if (!status.IsSuccess) return null;
+        return ReadJson(text) is { ValueKind: JsonValueKind.Object } configuration
+            && configuration.TryGetProperty("Volumes", out var volumes) && volumes.ValueKind == JsonValueKind.Object
+            ? [.. volumes.EnumerateObject().Select(static each => each.Name)]
+            : [];
+    }
+
     /// <summary>Returns whether a cgroup is that of a podman container which a shutdown stops without waiting for the cluster.</summary>
     public static bool IsStoppedAtShutdown(string cgroup) => cgroup.Contains("/machine.slice/libpod-", StringComparison.Ordinal);
 
@@ -56,21 +82,31 @@ internal sealed partial class ContainerEngine(
     public async Task<string> CreateAsync(
         string name, ContainerSettings settings, TimeSpan stopTimeout, TimeSpan timeout, CancellationToken cancellationToken)
     {
+        var variables = ContainerVariables.ForEngine(settings, ProgramInput.Path);
+        using var input = new ProgramInput(variables.FileText);
         // The operator's arguments follow the defaults, and so override them.
         string[] arguments =
         [
             "--pull=never", $"--stop-timeout={FormatSeconds(stopTimeout)}",
-            .. (settings.Environment ?? new Dictionary<string, string>()).Select(static each => $"--env={each.Key}={each.Value}"),
             .. (settings.Volumes ?? []).Select(static volume => $"--volume={volume}"),
             .. (settings.Ports ?? []).Select(static port => $"--publish={port}"),
             .. settings.Network is { } network ? [$"--network={network}"] : Array.Empty<string>(),
-            .. settings.Arguments ?? [],
+            .. ContainerVariables.ListOtherArguments(settings),
             // An option that lacks its value consumes the next argument, so the label comes before the options that matter.
-            $"--label=membership.resource={name}", $"--name={name}", "--restart=no", settings.Image, .. settings.Command ?? [],
+            $"--label={ContainerDetails.Label}={name}", .. variables.Options, $"--name={name}", "--restart=no", settings.Image,
+            .. settings.Command ?? [],
         ];
-        var text = program.Name == "podman" && SystemdService.IsHostBooted && Environment.IsPrivilegedProcess
-            ? await CreateInSystemSliceAsync(arguments, timeout, cancellationToken)
-            : await RunAsync(["create", .. arguments], timeout, cancellationToken);
+        Task<(ExitStatus Status, string Text)> TryCreateAsync(string[] placement) => TryRunAsync(
+            CreateRequest(["create", .. placement, .. arguments], variables.Inherited) with { Input = input.Descriptor },
+            timeout, cancellationToken);
+
+        // At a shutdown, systemd stops podman's default, machine.slice, without waiting for the cluster. Other cgroup managers than
+        // systemd refuse a slice, but asking first would delay every failover.
+        var usesSlice = program.Name == "podman" && SystemdService.IsHostBooted && Environment.IsPrivilegedProcess;
+        var (status, text) = await TryCreateAsync(usesSlice ? ["--cgroup-parent=system.slice"] : []);
+        if (!status.IsSuccess && usesSlice && await RefusesSlicesAsync(timeout, cancellationToken))
+            (status, text) = await TryCreateAsync([]);
+        if (!status.IsSuccess) throw new ResourceException($"{program.Name} create {status}{QuoteLastLine(text)}");
         return CreatedId().Matches(text) is [.., var id]
             ? id.Value
             : throw new ResourceException($"{program.Name} create did not print the container's ID{QuoteLastLine(text)}");
@@ -92,20 +128,44 @@ internal sealed partial class ContainerEngine(
     public async Task RemoveAsync(string id, TimeSpan timeout, CancellationToken cancellationToken)
     {
         var (status, text) = await TryRunAsync(["rm", "--force", id], timeout, cancellationToken);
-        if (!status.IsSuccess && (await ListAsync(timeout, cancellationToken)).Values.Contains(id))
+        if (!status.IsSuccess && await ExistsAsync(id, timeout, cancellationToken))
             throw new ResourceException($"{program.Name} rm {status}{QuoteLastLine(text)}");
     }
 
-    /// <summary>At a shutdown, systemd stops podman's default, <c>machine.slice</c>, without waiting for the cluster.</summary>
-    /// <remarks>Other cgroup managers than systemd refuse a slice. Asking first would delay every failover.</remarks>
-    private async Task<string> CreateInSystemSliceAsync(string[] arguments, TimeSpan timeout, CancellationToken cancellationToken)
+    /// <summary>Stops a container at once and keeps it. Its restart policy then has no effect until the engine starts again.</summary>
+    public async Task HaltAsync(string id, string name, TimeSpan timeout, CancellationToken cancellationToken)
     {
-        var (status, text) = await TryRunAsync(["create", "--cgroup-parent=system.slice", .. arguments], timeout, cancellationToken);
-        if (status.IsSuccess) return text;
-        var (_, manager) = await TryRunAsync(["info", "--format", "manager {{.Host.CgroupManager}}"], timeout, cancellationToken);
-        return manager.Split('\n').Contains("manager cgroupfs")
-            ? await RunAsync(["create", .. arguments], timeout, cancellationToken)
-            : throw new ResourceException($"{program.Name} create {status}{QuoteLastLine(text)}");
+        var (status, text) = await TryRunAsync(["stop", "-t", "0", id], timeout, cancellationToken);
+        if (await FindDetailsAsync(id, name, timeout, cancellationToken) is { Status: not "removing" and var state }
+            && !new ContainerState(state, 0).IsInactive)
+            throw new ResourceException($"{program.Name} stop {status}, and the container is {state}{QuoteLastLine(text)}");
+    }
+
+    /// <summary>Ends a container's restart policy. Returns false if the engine refuses, as podman does before version 5.1.</summary>
+    public async Task<bool> TryEndRestartsAsync(string id, TimeSpan timeout, CancellationToken cancellationToken) =>
+        (await TryRunAsync(["update", "--restart=no", id], timeout, cancellationToken)).Status.IsSuccess;
+
+    public Task RenameAsync(string id, string name, TimeSpan timeout, CancellationToken cancellationToken) =>
+        RunAsync(["rename", id, name], timeout, cancellationToken);
+
+    private async Task<bool> ExistsAsync(string id, TimeSpan timeout, CancellationToken cancellationToken) =>
+        (await ListAsync(timeout, cancellationToken)).Values.Contains(id);
+
+    private async Task<bool> RefusesSlicesAsync(TimeSpan timeout, CancellationToken cancellationToken) =>
+        (await TryRunAsync(["info", "--format", "manager {{.Host.CgroupManager}}"], timeout, cancellationToken))
+        .Text.Split('\n').Contains("manager cgroupfs");
+
+    /// <summary>The error does not quote the answer, which may have an image's environment.</summary>
+    private JsonElement ReadJson(string text)
+    {
+        try
+        {
+            return JsonElement.Parse(JsonAnswer().Match(text).Groups["json"].Value);
+        }
+        catch (JsonException)
+        {
+            throw new ResourceException($"{program.Name} inspect did not print valid JSON");
+        }
     }
 
     private static string FormatSeconds(TimeSpan time) => Math.Ceiling(time.TotalSeconds).ToString(CultureInfo.InvariantCulture);
@@ -116,19 +176,23 @@ internal sealed partial class ContainerEngine(
         return status.IsSuccess ? text : throw new ResourceException($"{program.Name} {arguments[0]} {status}{QuoteLastLine(text)}");
     }
 
+    private Task<(ExitStatus Status, string Text)> TryRunAsync(string[] arguments, TimeSpan timeout, CancellationToken cancellationToken) =>
+        TryRunAsync(CreateRequest(arguments), timeout, cancellationToken);
+
     private async Task<(ExitStatus Status, string Text)> TryRunAsync(
-        string[] arguments, TimeSpan timeout, CancellationToken cancellationToken)
+        SpawnRequest request, TimeSpan timeout, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
-        var (status, text) = await pipe.RunAsync(children, CreateRequest(arguments), timeout, cancellationToken: cancellationToken);
+        var (status, text) = await pipe.RunAsync(children, request, timeout, cancellationToken: cancellationToken);
         cancellationToken.ThrowIfCancellationRequested();
         return status is { } ended
             ? (ended, text)
-            : throw new ResourceException($"{program.Name} {arguments[0]} did not answer within {(long)timeout.TotalMilliseconds} ms");
+            : throw new ResourceException(
+                $"{program.Name} {request.Command[1]} did not answer within {(long)timeout.TotalMilliseconds} ms");
     }
 
-    private SpawnRequest CreateRequest(string[] arguments) =>
-        new([program.Locate(), .. arguments], "/", ProgramEnvironment.Build(null, marker), Group: group);
+    private SpawnRequest CreateRequest(string[] arguments, Dictionary<string, string>? variables = null) =>
+        new([program.Locate(), .. arguments], "/", ProgramEnvironment.Build(variables, marker), Group: group);
 
     /// <summary>Quotes the last line of output, apart from the pointer to the help text that follows the errors of both engines.</summary>
     private static string QuoteLastLine(string text) =>
@@ -143,6 +207,9 @@ internal sealed partial class ContainerEngine(
 
     [GeneratedRegex("^state (?<status>[a-z]+) (?<code>-?[0-9]{1,9})$", RegexOptions.Multiline)]
     private static partial Regex InspectedState();
+
+    [GeneratedRegex("^json (?<json>.*)$", RegexOptions.Multiline)]
+    private static partial Regex JsonAnswer();
 
     [GeneratedRegex("^[0-9a-f]{64}$", RegexOptions.Multiline)]
     private static partial Regex CreatedId();

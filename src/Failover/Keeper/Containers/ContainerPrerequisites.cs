@@ -6,6 +6,10 @@ internal static class ContainerPrerequisites
     public static RuntimeProgram GetProgram(this ContainerSettings settings) =>
         new(settings.IsNspawn ? "systemd-nspawn" : settings.Runtime);
 
+    public static bool MayPull(this ContainerSettings settings) =>
+        settings.Arguments?.LastOrDefault(static each => each.StartsWith("--pull=", StringComparison.Ordinal))
+            is not (null or "--pull=never");
+
     /// <summary>Returns the first host path of a volume that does not exist, or null if all exist. May block on disk I/O.</summary>
     public static string? FindMissingVolume(this ContainerSettings settings) =>
         settings.Volumes?.Select(static volume => volume.Split(':')[0])

@@ -20,10 +20,9 @@ internal sealed class ContainerType(KeeperServices services) : IResourceType
     public IResource Create(RunContext run)
     {
         var settings = ContainerSettings.Parse(run.Record.Settings);
-        if (settings.IsNspawn) return new NspawnContainer(settings, run, services.Children);
-        // The directory may survive a reboot, after which start numbers may repeat.
-        var recordPath = Path.Combine(services.Directory, $"container.{run.Record.StartNumber}.{RunFile.CurrentBootId}.json");
-        return new EngineContainer(settings, run, recordPath, services.Children, GetImage(settings));
+        return settings.IsNspawn
+            ? new NspawnContainer(settings, run, services.Children)
+            : new EngineContainer(settings, run, services.Directory, services.Children, GetImage(settings));
     }
 
     public async Task<IReadOnlyDictionary<string, ScannedState>> ScanAsync(IReadOnlyList<KeeperCommand.AddScanTarget> targets)
@@ -52,8 +51,7 @@ internal sealed class ContainerType(KeeperServices services) : IResourceType
     public PrerequisiteCheck? CreateReadinessCheck(KeeperCommand.AddReadinessTarget target)
     {
         var settings = ContainerSettings.Parse(target.Settings);
-        var mayPull = settings.Arguments?.LastOrDefault(static each => each.StartsWith("--pull=", StringComparison.Ordinal))
-            is not (null or "--pull=never");
+        var mayPull = settings.MayPull();
         // An earlier resource may mount the image of nspawn.
         bool IsImageMissing() =>
             settings.IsNspawn ? !target.StartsAfterOthers && !Path.Exists(settings.Image) : !mayPull && GetImage(settings).IsMissing;

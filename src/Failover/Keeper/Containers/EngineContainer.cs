@@ -29,6 +29,7 @@ internal sealed class EngineContainer
     private readonly RunContext _run;
     private readonly string _name;
     private readonly string _recordPath;
+    private readonly string _durableDirectory;
     private readonly ChildProcesses _children;
     private readonly ImageProbe _image;
     private readonly ControlGroup? _clientGroup;
@@ -37,18 +38,22 @@ internal sealed class EngineContainer
     private readonly CancellationTokenSource _forceStop = new();
     private volatile ContainerRecord? _record;   // Null until there is a container that may run.
     private ServiceOutput? _output;
+    private string? _createdId;   // The container that this object has created.
+    private bool _isUnmanaged;   // The container is a stray copy, whose data is not that of the resource.
     private Task<ExitStatus>? _exit;   // The exit of the client that started the container, if this keeper started it.
     private Task _holdChange;   // Completes when a hold has begun or ended since the last lookup by name.
     private bool _wasOnHold;   // Maintenance was on at the last lookup by name.
 
-    /// <param name="recordPath">The file for the <see cref="ContainerRecord"/> of this run.</param>
+    /// <param name="directory">The keeper's runtime directory.</param>
     /// <exception cref="ResourceException">The previous keeper's record cannot be read.</exception>
-    public EngineContainer(ContainerSettings settings, RunContext run, string recordPath, ChildProcesses children, ImageProbe image)
+    public EngineContainer(ContainerSettings settings, RunContext run, string directory, ChildProcesses children, ImageProbe image)
     {
-        (_settings, _run, _recordPath, _children, _image) = (settings, run, recordPath, children, image);
+        (_settings, _run, _durableDirectory, _children, _image) = (settings, run, DurableLocation.Find(directory), children, image);
+        // The directory may survive a reboot, after which start numbers may repeat.
+        _recordPath = Path.Combine(directory, $"container.{run.Record.StartNumber}.{RunFile.CurrentBootId}.json");
         (_name, _clientGroup) = (ContainerSettings.GetContainerName(run.Record.Name), ControlGroup.Find(run.Record.Group));
         (_holdChange, _wasOnHold) = (run.Hold.NextChange, run.Hold.IsSet);
-        _record = ContainerRecord.Read(recordPath);
+        _record = ContainerRecord.Read(_recordPath);
         _processes = ContainerProcesses.InCgroupOf(() => _record?.Id, _run.Time);
     }
 
@@ -74,6 +79,8 @@ internal sealed class EngineContainer
 
     private ContainerEngine Engine => new(_settings.GetProgram(), Output.QueryPipe, _children, _run.MarkerVariable, _clientGroup);
 
+    private ImageVolumes Volumes => new(_settings, _name, _durableDirectory);
+
     /// <summary>The engine's clients. What they leave behind, such as a DNS server for all containers, belongs to the engine.</summary>
     private ProcessFamily Clients => new(_run.MarkerVariable, leader: null, _clientGroup, _run.Time) { Programs = ["podman", "docker"] };
 
@@ -83,7 +90,7 @@ internal sealed class EngineContainer
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _forceStop.Token, timeout.Token);
         try
         {
-            if (!await TakeOverOrRemoveExistingAsync(limit.Token)) await CreateAndStartAsync(limit.Token);
+            if (!await TakeOverOrReplaceExistingAsync(limit.Token)) await CreateAndStartAsync(limit.Token);
             MainProcess = _record?.Client;
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested && !_forceStop.IsCancellationRequested)
@@ -134,6 +141,7 @@ internal sealed class EngineContainer
 
     public async Task StopUnmanagedAsync(TimeSpan timeout)
     {
+        _isUnmanaged = true;
         if ((await Engine.ListAsync(QueryTimeout, CancellationToken.None)).TryGetValue(_name, out var id))
             Save(new ContainerRecord(id, MayStart: true));
         await StopAsync(timeout);
@@ -168,20 +176,20 @@ internal sealed class EngineContainer
     }
 
     /// <summary>Deals with a container that has the name already. Returns true if it runs and now belongs to this run.</summary>
-    private async Task<bool> TakeOverOrRemoveExistingAsync(CancellationToken cancellationToken)
+    private async Task<bool> TakeOverOrReplaceExistingAsync(CancellationToken cancellationToken)
     {
         if (!(await Engine.ListAsync(StartTimeout, cancellationToken)).TryGetValue(_name, out var id)) return false;
         var state = await Engine.InspectAsync(id, StartTimeout, cancellationToken);
         if (!state.IsInactive) Save(new ContainerRecord(id, MayStart: true));
         if (state.IsRunning && _processes.Exist)
         {
-            _run.Log($"container {_name} is already running; the cluster now manages it and will also stop and remove it");
+            _run.Log($"container {_name} is already running; the cluster now manages it and will also stop it");
+            await CreateDisposal(StartTimeout).TryInheritAsync(id, cancellationToken);
             AttachIfDetached();
             return true;
         }
 
-        _run.Log($"removing the leftover container {_name} ({state.Status})");
-        await Engine.RemoveAsync(id, StartTimeout, cancellationToken);
+        await CreateDisposal(StartTimeout).FreeNameAsync(id, cancellationToken);
         await _processes.WaitUntilGoneAsync(static () => true).WaitAsync(cancellationToken);
         _record = null;
         return false;
@@ -190,7 +198,7 @@ internal sealed class EngineContainer
     private async Task CreateAndStartAsync(CancellationToken cancellationToken)
     {
         _settings.RequireVolumes();
-        var record = new ContainerRecord(await CreateAsync(cancellationToken), MayStart: true);
+        var record = new ContainerRecord(_createdId = await CreateWithVolumesAsync(cancellationToken), MayStart: true);
         Save(record);
         cancellationToken.ThrowIfCancellationRequested();
         (var client, _exit) = Engine.Start(record.Id, Output.LogPipe.Path);
@@ -205,12 +213,28 @@ internal sealed class EngineContainer
         Save(record with { Client = client, MayStart = false });
     }
 
-    private async Task<string> CreateAsync(CancellationToken cancellationToken)
+    /// <summary>A creation that pulls the image may bring other volumes. It is then repeated before the container has any data.</summary>
+    private async Task<string> CreateWithVolumesAsync(CancellationToken cancellationToken)
     {
+        var declared = await Engine.FindDeclaredVolumesAsync(_settings.Image, StartTimeout, cancellationToken);
+        var mounts = Volumes.ListMounts(declared ?? []);
+        var id = await CreateAsync(mounts, cancellationToken);
+        if (declared is not null && !_settings.MayPull()) return id;
+        var needed = Volumes.ListMounts(await Engine.FindDeclaredVolumesAsync(_settings.Image, StartTimeout, cancellationToken)
+            ?? throw new ResourceException($"{_settings.Runtime} cannot list the volumes of the image {_settings.Image}"));
+        if (needed.SequenceEqual(mounts)) return id;
+        await Engine.RemoveAsync(id, StartTimeout, cancellationToken);
+        return await CreateAsync(needed, cancellationToken);
+    }
+
+    private async Task<string> CreateAsync(List<string> imageVolumes, CancellationToken cancellationToken)
+    {
+        foreach (var volume in imageVolumes) _run.Log($"the image declares a volume, which stays on this node: {volume}");
         try
         {
             var stopTimeout = TimeSpan.FromMilliseconds(_run.Record.StopTimeoutMs);
-            return await Engine.CreateAsync(_name, _settings, stopTimeout, StartTimeout, cancellationToken);
+            var settings = _settings with { Volumes = [.. _settings.Volumes ?? [], .. imageVolumes] };
+            return await Engine.CreateAsync(_name, settings, stopTimeout, StartTimeout, cancellationToken);
         }
         catch (ResourceException)
         {
@@ -219,6 +243,8 @@ internal sealed class EngineContainer
                 $"the image {_settings.Image} is missing on this node. Load it with {_settings.Runtime} pull or {_settings.Runtime} load");
         }
     }
+
+    private ContainerDisposal CreateDisposal(TimeSpan timeout) => new(Engine, Volumes, _name, timeout, _run.Log);
 
     /// <summary>The client exits when the container or the engine's daemon is restarted.</summary>
     private void AttachIfDetached()
@@ -255,7 +281,7 @@ internal sealed class EngineContainer
             if ((await Engine.ListAsync(QueryTimeout, cancellationToken)).TryGetValue(_name, out var id) && id != _record?.Id)
             {
                 Save(new ContainerRecord(id, MayStart: true));
-                _run.Log($"container {_name} was replaced by hand; the cluster now manages the new one and will also stop and remove it");
+                _run.Log($"container {_name} was replaced by hand; the cluster now manages the new one and will also stop it");
             }
 
             (_holdChange, _wasOnHold) = (change, isOnHold);
@@ -267,7 +293,7 @@ internal sealed class EngineContainer
         }
     }
 
-    /// <exception cref="ResourceException">The engine has not confirmed the removal, and may still run the container.</exception>
+    /// <exception cref="ResourceException">The engine has not confirmed the end, and may still run the container.</exception>
     private async Task StopContainerAsync(TimeSpan timeout)
     {
         var requestedAt = _run.Time.GetTimestamp();
@@ -289,7 +315,7 @@ internal sealed class EngineContainer
         _run.Log($"container {_name} has stopped, but is removed only at its next start: {failure}");
     }
 
-    /// <summary>Returns null once the engine has removed the container, and otherwise the engine's error.</summary>
+    /// <summary>Returns null once the engine has removed the container, or stopped a foreign one. Otherwise returns its error.</summary>
     /// <param name="getRemaining">Returns the time that is left until the container is killed.</param>
     private async Task<string?> AskEngineToStopAndRemoveAsync(Func<TimeSpan> getRemaining)
     {
@@ -312,7 +338,8 @@ internal sealed class EngineContainer
             KillStartingClient();
             await _processes.WaitUntilGoneAsync(() => getRemaining() <= TimeSpan.Zero);
             if (_exit is not null) await Task.WhenAny(_exit, Task.Delay(ClientExitWait, _run.Time, _forceStop.Token));
-            await Engine.RemoveAsync(id, QueryTimeout, patience.Token);
+            if (id == _createdId) await Engine.RemoveAsync(id, QueryTimeout, patience.Token);
+            else await CreateDisposal(QueryTimeout).EndAsync(id, wasAdopted: !_isUnmanaged, patience.Token);
             return null;
         }
         catch (Exception e) when (e is ResourceException or OperationCanceledException)

@@ -47,7 +47,7 @@ internal sealed class NspawnContainer : IResource, IChangesChecks, IContinuesPro
         }
 
         RemoveLeftoverMounts();
-        _supervisor = CreateSupervisor(await Task.Run(BuildCommand, cancellationToken).WaitAsync(cancellationToken));
+        _supervisor = await Task.Run(() => PrepareSupervisorAsync(cancellationToken), cancellationToken).WaitAsync(cancellationToken);
         if (_isForceStopped) throw new ResourceException("the lease expired before the container could be started");
         await _supervisor.StartAsync(cancellationToken);
         var startedAt = _run.Time.GetTimestamp();
@@ -117,19 +117,37 @@ internal sealed class NspawnContainer : IResource, IChangesChecks, IContinuesPro
         ContainerProcesses.ReadProcFile(process.Id, "comm").TrimEnd() is { Length: > 0 } name
         && (name == "(sd-stubinit)" || (name != _settings.GetProgram().Name && name[0] != '('));
 
-    private ProcessResource CreateSupervisor(string[] command) => new(
-        new ProcessSettings(command), _run.MarkerVariable, ControlGroup.Find(_run.Record.Group), _children, _run.OpenOutput, _run.Time);
+    private ProcessResource CreateSupervisor(string[] command, Dictionary<string, string>? environment = null) => new(
+        new ProcessSettings(command) { Environment = environment }, _run.MarkerVariable, ControlGroup.Find(_run.Record.Group), _children,
+        _run.OpenOutput, _run.Time);
 
-    private string[] BuildCommand()
+    private async Task<ProcessResource> PrepareSupervisorAsync(CancellationToken cancellationToken)
     {
-        var (program, image) = (_settings.GetProgram().Locate(), _settings.Image);
+        var program = _settings.GetProgram().Locate();
+        var variables = ContainerVariables.ForNspawn(_settings, await CanInheritAsync(program, cancellationToken));
+        return CreateSupervisor(BuildCommand(program, variables), variables.Inherited);
+    }
+
+    /// <summary>An unknown version counts as a new one, because an old one then refuses the start instead of showing a value.</summary>
+    private async Task<bool> CanInheritAsync(string program, CancellationToken cancellationToken)
+    {
+        using var pipe = _run.OpenCommandOutput("version");
+        var request = new SpawnRequest([program, "--version"], "/", ProgramEnvironment.Build(null, _run.MarkerVariable));
+        var (_, text) = await pipe.RunAsync(_children, request, StartTimeout, cancellationToken: cancellationToken);
+        return text.Split(' ', '\n') is not ["systemd", var number, ..] || !int.TryParse(number, out var version)
+            || version >= ContainerVariables.InheritingNspawnVersion;
+    }
+
+    private string[] BuildCommand(string program, ContainerVariables variables)
+    {
+        var image = _settings.Image;
         if (!Path.Exists(image)) throw new ResourceException($"the image {image} is missing on this node. Copy it there");
         _settings.RequireVolumes();
         return
         [
             program, "--quiet", $"--machine={_machine.Name}", Directory.Exists(image) ? $"--directory={image}" : $"--image={image}",
             "--register=no", "--keep-unit", "--console=pipe", _settings.Command is null ? "--boot" : "--kill-signal=SIGTERM",
-            .. (_settings.Environment ?? new Dictionary<string, string>()).Select(static each => $"--setenv={each.Key}={each.Value}"),
+            .. variables.Options,
             .. (_settings.Volumes ?? []).Select(FormatVolume),
             .. _settings.Network switch
             {
@@ -137,7 +155,7 @@ internal sealed class NspawnContainer : IResource, IChangesChecks, IContinuesPro
                 "none" => ["--private-network"],
                 var bridge => [$"--network-bridge={bridge}"],
             },
-            .. _settings.Arguments ?? [], "--", .. _settings.Command ?? [],
+            .. ContainerVariables.ListOtherArguments(_settings), "--", .. _settings.Command ?? [],
         ];
     }
 

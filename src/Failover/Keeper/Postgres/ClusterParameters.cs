@@ -39,7 +39,8 @@ internal sealed class ClusterParameters(PostgresPrograms programs, Action<string
     {
         try
         {
-            await programs.CheckParametersAsync(parameters, cancellationToken);
+            await programs.CheckParametersAsync(
+                parameters.Select(static each => $"{each.Key} = {ManagedSettings.QuoteText(each.Value)}"), cancellationToken);
             return null;
         }
         catch (ResourceException e)

@@ -147,8 +147,11 @@ internal sealed class ManagedSettings(PostgresSettings settings, DataDirectory d
 
     private static string FormatLine(string key, string value) => $"{key} = {Quote(value)}";
 
-    private static string Quote(string value) => OwnedFiles.Encode(
-        $"'{value.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("'", "''", StringComparison.Ordinal)}'");
+    private static string Quote(string value) => OwnedFiles.Encode(QuoteText(value));
+
+    /// <summary>Returns a value as a configuration file has it.</summary>
+    public static string QuoteText(string value) =>
+        $"'{value.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("'", "''", StringComparison.Ordinal)}'";
 
     private string[] ReadLines(string name) =>
         (data.Files.Read(data.GetPath(name)) ?? "").Split('\n', StringSplitOptions.RemoveEmptyEntries);

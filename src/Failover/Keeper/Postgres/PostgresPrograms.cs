@@ -29,7 +29,8 @@ internal sealed class PostgresPrograms(PostgresSettings settings, DataDirectory 
     /// <summary>Returns the request that runs a program.</summary>
     /// <exception cref="ResourceException">The program is not installed, or the account does not exist.</exception>
     public SpawnRequest CreateRequest(string program, IEnumerable<string> arguments, Dictionary<string, string>? environment = null) => new(
-        _account.Wrap([Find(program), .. arguments]), "/", ProgramEnvironment.Build(environment, run.MarkerVariable), Group: _cgroup);
+        _account.Wrap([Find(program), .. arguments]), "/", ProgramEnvironment.Build(environment, run.MarkerVariable), Group: _cgroup)
+    { IsLiteral = true };
 
     /// <summary>Returns the request that runs the server.</summary>
     /// <param name="log">The file to which the server appends its output, or null. Only the database's account opens it.</param>
@@ -62,12 +63,22 @@ internal sealed class PostgresPrograms(PostgresSettings settings, DataDirectory 
         return exit is { ExitCode: <= OrdinaryExitCodeMax and var code } ? code == 0 : throw CreateError(Name, exit, output, timeout);
     }
 
-    /// <summary>Has PostgreSQL check parameters by themselves. The data need not exist.</summary>
+    /// <summary>Has PostgreSQL check lines of a configuration file by themselves. The data need not exist.</summary>
+    /// <remarks>A value may have a password, so it is no argument.</remarks>
     /// <exception cref="ResourceException">A parameter is unknown, or has an invalid value.</exception>
-    public Task CheckParametersAsync(IEnumerable<KeyValuePair<string, string>> parameters, CancellationToken cancellationToken) => RunAsync(
-        "postgres",
-        ["-C", "port", "-D", "/", "--config_file=/dev/null", .. parameters.Select(static each => $"--{each.Key}={each.Value}")],
-        [], ReadTimeout, cancellationToken);
+    public async Task CheckParametersAsync(IEnumerable<string> lines, CancellationToken cancellationToken)
+    {
+        using var input = new ProgramInput(string.Concat(lines.Select(static line => $"{line}\n")));
+        string[] arguments = ["-C", "port", "-D", "/", $"--config_file={ProgramInput.Path}"];
+        var request = CreateRequest("postgres", arguments, new() { ["LC_ALL"] = "C" }) with { Input = input.Descriptor };
+        var (exit, output) = await RunToEndAsync("postgres", request, ReadTimeout, null, cancellationToken);
+        if (exit is { IsSuccess: true }) return;
+
+        // The fatal error only says that the file has errors. The last line before it names one.
+        throw exit is not null && output.Split("LOG:") is [_, .., var cause]
+            ? new ResourceException(ProgramOutput.Quote(cause.Split('\n')[0].Split($" in file \"{ProgramInput.Path}\"")[0].Trim()))
+            : CreateError("postgres", exit, output, ReadTimeout);
+    }
 
     /// <summary>Returns the value that the configuration files give a setting. The server need not run.</summary>
     /// <exception cref="ResourceException">The files have an error.</exception>

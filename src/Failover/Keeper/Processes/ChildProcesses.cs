@@ -34,7 +34,7 @@ internal sealed class ChildProcesses
         ProcessKey key;
         // Spawning blocks until the child calls exec, and no child is reaped meanwhile. So a hung file system must not be touched here.
         if (!_fileSystemProber.IsResponsive(program.Directory, program.Command[0])) program = program.WithNonBlockingWrapper;
-        var withSecrets = program with
+        var withSecrets = program.IsLiteral ? program : program with
         {
             Command = [.. program.Command.Select(SecretFile.Expand)],
             Environment = [.. program.Environment.Select(SecretFile.Expand)],

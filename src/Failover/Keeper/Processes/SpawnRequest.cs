@@ -21,6 +21,9 @@ internal sealed unsafe record SpawnRequest(
     ControlGroup? Group = null,
     int? Input = null)
 {
+    /// <summary>References to secret files stay as they are, because an unprivileged user may have written them.</summary>
+    public bool IsLiteral { get; init; }
+
     /// <summary>
     /// The same command wrapped in system programs, so that the spawn returns immediately and only the child blocks on a hung file system.
     /// The wrappers exec the program with its arguments and environment unchanged.

@@ -36,6 +36,10 @@ public sealed record ContainerSettings(
     [JsonIgnore]
     public bool IsNspawn => Runtime == "nspawn";
 
+    /// <summary>Returns whether one of <see cref="Arguments"/> gives a variable a value, as <see cref="Environment"/> does.</summary>
+    public bool SetsVariable(string argument) =>
+        argument.Split('=', 3) is [var option, _, _] && option == (IsNspawn ? "--setenv" : "--env");
+
     /// <summary>Parses and validates the settings from JSON.</summary>
     /// <exception cref="ResourceException">The settings are invalid. The message describes the first error.</exception>
     public static ContainerSettings Parse(string text)

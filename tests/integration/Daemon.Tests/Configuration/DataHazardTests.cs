@@ -88,6 +88,22 @@ public sealed class DataHazardTests
         Assert.Empty(cache.GetResults(file));
     }
 
+    [Theory]
+    [InlineData("type: mount, device: 'mon:/', fstype: ceph, at: /srv, options: ['secret=${secret_file:Kq7}']", true)]
+    [InlineData("type: mount, device: 'mon:/', fstype: ceph, at: /srv, options: [secret=Kq7]", true)]
+    [InlineData("type: mount, device: 'mon:/', fstype: ceph, at: /srv, options: [secretfile=/etc/ceph/key]", false)]
+    [InlineData("type: container, image: db, arguments: ['--creds=me:${secret_file:Kq7}']", true)]
+    [InlineData("type: container, image: db, arguments: ['--env=A=${secret_file:Kq7}']", false)]
+    [InlineData("type: container, runtime: nspawn, image: /db, arguments: ['--set-credential=a:${secret_file:Kq7}']", true)]
+    public async Task Secret_for_the_command_line_of_mount_or_of_a_runtime_is_refused_when_new(string keys, bool isRefused)
+    {
+        var refusal = await NewHazards.FindAsync(Read(keys), Read(Mount), FailoverState.Unknown);
+
+        Assert.Equal(isRefused, refusal is not null);
+        Assert.DoesNotContain("Kq7", refusal?.Text ?? "", StringComparison.Ordinal);
+        Assert.Null(await NewHazards.FindAsync(Read($"{keys}, restarts: 1"), Read(keys), FailoverState.Unknown));
+    }
+
     private static ClusterConfiguration Read(string keys)
     {
         var nodes = Enumerable.Range(1, 3).Select(static id => $"{{ name: n{id}, id: {id}, links: [\"10.0.0.{id}:5405\"] }}");

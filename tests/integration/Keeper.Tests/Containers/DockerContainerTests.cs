@@ -12,6 +12,8 @@ public class DockerContainerTests
     private const string Server =
         "trap 'echo >$GOODBYE; exit 0' TERM; (env -i setsid sleep 1000 &); echo \"serving $GREETING\"; sleep 1000 & wait";
 
+    private const string OwnLabel = "--label=membership.resource=web";
+
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
 
     [CgroupFact]
@@ -28,12 +30,40 @@ public class DockerContainerTests
         Assert.Empty(docker.Processes);
         Assert.True(File.Exists(docker["goodbye"]));
         Assert.Contains(
-            $"create --pull=never --stop-timeout=10 --env=GREETING=$(id) x --env=GOODBYE={docker["goodbye"]} --volume=/tmp:/data:ro "
-            + "--publish=80:8080 --network=back --memory=1g "
-            + $"--label=membership.resource=web --name=web --restart=no wiki /bin/sh -c {Server}",
+            "create --pull=never --stop-timeout=10 --volume=/tmp:/data:ro --publish=80:8080 --network=back --memory=1g "
+            + $"--label=membership.resource=web --env-file=/dev/stdin --name=web --restart=no wiki /bin/sh -c {Server}",
             docker.Calls);
         Assert.DoesNotContain(" web", ListContainers(docker), StringComparison.Ordinal);
     }
+
+    [CgroupFact]
+    public async Task Container_gets_its_variables_without_a_value_on_the_command_line_and_a_foreign_one_is_kept()
+    {
+        await using var docker = await DockerStandIn.StartAsync();
+        await using var daemon = await docker.Keeper.ConnectDaemonAsync();
+        await File.WriteAllTextAsync(docker["secret"], "Kq7 from-file\n");
+        File.SetUnixFileMode(docker["secret"], UnixFileMode.UserRead);
+        var foreign = docker.Run("create", "--name=web", "--restart=always", DockerStandIn.Image, "/bin/false").Trim();
+        var settings = Settings("echo $A $PATH $C $D; /bin/sleep 1000", $$"""
+            ,"environment":{"A":"${secret_file:{{docker["secret"]}}}","PATH":"Kq7path","C":"Kq7\nlines"},"arguments":["--env=D=Kq7=d"]
+            """);
+        await File.WriteAllTextAsync(docker["no-update"], "");
+
+        await daemon.StartResourceAsync("web", 1, settings, type: "container");
+        Assert.Contains("its restart policy would start it", (await daemon.WaitForStoppedAsync(1)).Reason, StringComparison.Ordinal);
+        File.Delete(docker["no-update"]);
+        await daemon.StartResourceAsync("web", 2, settings, type: "container");
+
+        await docker.WaitForLogAsync("web", "Kq7 from-file Kq7path Kq7 lines Kq7=d");
+        Assert.DoesNotContain("Kq7", string.Concat(docker.Calls), StringComparison.Ordinal);
+        Assert.Contains($"{foreign} web-replaced-{foreign[..12]}", ListContainers(docker), StringComparison.Ordinal);
+    }
+
+    [CgroupFact]
+    public Task Container_of_an_earlier_keeper_is_removed_and_passes_its_anonymous_volume_on() => AdoptAndRestartAsync(OwnLabel, false);
+
+    [CgroupFact]
+    public Task Adopted_container_of_an_operator_is_kept_and_passes_its_volume_on() => AdoptAndRestartAsync("--label=other=1", true);
 
     [CgroupFact]
     public async Task Restarted_keeper_kills_the_container_at_lease_expiry_although_the_docker_daemon_hangs()
@@ -137,7 +167,7 @@ public class DockerContainerTests
         await using var docker = await DockerStandIn.StartAsync();
         await using var daemon = await docker.Keeper.ConnectDaemonAsync();
         docker.Run("run", "--detach", "--name=db", "--restart=always", DockerStandIn.Image, "/bin/sleep", "1000");
-        var leftover = docker.Run("create", "--name=web", DockerStandIn.Image, "/bin/false").Trim();
+        var leftover = docker.Run("create", OwnLabel, "--name=web", DockerStandIn.Image, "/bin/false").Trim();
         string[] names = ["db@n1", "web", "absent"];
 
         var scan = await daemon.ScanAsync(1, [.. names.Select(name => new KeeperCommand.AddScanTarget(name, "container", Settings("")))]);
@@ -224,6 +254,31 @@ public class DockerContainerTests
         await Eventually.HoldsAsync(
             "the image be reported as present", WaitTimeout,
             () => daemon.Events.OfType<KeeperEvent.Readiness>().Last().NotReady.SequenceEqual(missing[1..]));
+    }
+
+    private static async Task AdoptAndRestartAsync(string label, bool isKept)
+    {
+        await using var docker = await DockerStandIn.StartAsync();
+        await using var daemon = await docker.Keeper.ConnectDaemonAsync();
+        await File.WriteAllTextAsync(docker[$"images/{DockerStandIn.Image}"], "/data\n");
+        docker.Run("run", "--detach", label, "--name=web", DockerStandIn.Image, "/bin/sleep", "1000");
+        var (adopted, mounts) = (Assert.Single(ListIds()), ReadMounts());
+        await daemon.StartResourceAsync("web", 1, Settings("sleep 1000"), type: "container");
+        await daemon.WaitForRunningAsync(1);
+
+        await daemon.StopResourceAsync("web", 1);
+        Assert.False((await daemon.WaitForStoppedAsync(1)).Failed);
+        Assert.Empty(docker.Processes);
+        await daemon.StartResourceAsync("web", 2, Settings("sleep 1000"), type: "container");
+        await daemon.WaitForRunningAsync(2);
+
+        Assert.Equal(mounts, ReadMounts());
+        Assert.Equal(isKept, ListIds().Contains(adopted));
+
+        string[] ListIds() =>
+            [.. ListContainers(docker).Split('\n').Select(static line => line.Split(' ')[0]).Where(static id => id.Length == 64)];
+        string ReadMounts() =>
+            JsonElement.Parse(docker.Run("container", "inspect", "--format", "json .", "web")["json ".Length..])[3].ToString();
     }
 
     private static async Task StartServerAsync(DockerStandIn docker, FakeDaemonConnection daemon, string extraSettings = "")

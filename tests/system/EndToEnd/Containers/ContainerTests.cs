@@ -130,6 +130,53 @@ public sealed partial class ContainerTests(ITestOutputHelper output)
         await hosts.RunAsync("n1", "podman exec other /usr/bin/nslookup -type=a other.dns.podman");
     }
 
+    [LabFact]
+    public async Task Foreign_container_and_declared_volumes_keep_their_data_and_no_command_line_has_the_environment()
+    {
+        const string Script = "echo $WORD >>/db/starts; exec sleep 999";
+        const string Run = "--name db --network none localhost/db /usr/bin/sh -c";
+        const string Add = $$"""
+            mbr resource add db container image=localhost/db network=none stop_timeout=1s 'command=[/usr/bin/sh, -c, "{{Script}}"]' \
+                'environment.WORD=${secret_file:db.secret}' --yes
+            """;
+        using var hosts = new ManualHosts(["n1"], output.WriteLine);
+        await hosts.RunAsync("n1", $"""
+            mbr cluster init web --address 10.0.0.1
+            (umask 077; echo Kq7Zebra >/etc/membership/db.secret)
+            mkdir -p /srv/db/usr/bin; cd /srv/db; cp /usr/bin/busybox usr/bin/; chroot . /usr/bin/busybox --install -s /usr/bin
+            tar -c . | podman import --quiet --change VOLUME=/db - localhost/db
+            podman run {Run} 'echo precious >/file; echo foreign >/db/starts'
+            """);
+
+        await hosts.RunAsync("n1", Add);
+        await RestartAsync("Kq7Zebra Kq7Zebra");
+        await hosts.RunAsync("n1", """
+            podman cp $(podman ps --all --quiet --filter name=db-replaced-):/file - | grep -a precious
+            if podman inspect --format '{{.Config.CreateCommand}}' db | grep Kq7; then exit 1; fi
+            """);
+
+        // One container as an earlier release has created it, with an anonymous volume, and one of an operator.
+        foreach (var (options, left) in ((string, int)[])[("--label membership.resource=db", 2), ("--restart always", 3)])
+        {
+            await hosts.RunAsync("n1", $"""
+                mbr resource hold db; podman rm --force --time 0 db
+                podman run --detach --env WORD=adopted {options} {Run} '{Script}'
+                """);
+            await hosts.RunAsync("n1", "podman exec db /usr/bin/cat /db/starts; mbr resource show db | grep running", isRepeated: true);
+            await hosts.RunAsync("n1", "mbr resource release db");
+            await RestartAsync("adopted Kq7Zebra");
+            await hosts.RunAsync("n1", $"test $(podman ps --all --quiet | wc -l) = {left}; test $(podman ps --quiet | wc -l) = 1");
+            await hosts.RunAsync("n1", "test -z \"$(podman ps --all --quiet --filter restart-policy=always)\"");
+        }
+
+        async Task RestartAsync(string starts)
+        {
+            await hosts.RunAsync("n1", "podman exec db /usr/bin/test -s /db/starts", isRepeated: true);
+            await hosts.RunAsync("n1", "mbr resource stop db; mbr resource start db");
+            await hosts.RunAsync("n1", $"test \"$(podman exec db /usr/bin/cat /db/starts | xargs)\" = '{starts}'", isRepeated: true);
+        }
+    }
+
     private async Task<ManualHosts> CreateHostsAsync()
     {
         var hosts = new ManualHosts(Nodes, output.WriteLine);

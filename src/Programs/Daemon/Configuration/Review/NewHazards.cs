@@ -4,7 +4,7 @@ using Membership.Settings.Agents;
 
 namespace Membership.Daemon.Configuration.Review;
 
-/// <summary>Refuses a change that adds a way to destroy data. What the cluster has already must not block unrelated changes.</summary>
+/// <summary>Refuses a change that adds a way to destroy data or to leak a secret. What the cluster has already blocks no change.</summary>
 internal static class NewHazards
 {
     /// <summary>Returns the first hazard that the file adds, or null. Completes at once unless a new resource needs a program.</summary>
@@ -19,6 +19,8 @@ internal static class NewHazards
 
         IReadOnlyList<ResourceSpec>[] present =
             [loaded.GetResourcesFor(state), [.. state.Resources.Where(static each => !each.IsRemoved).Select(static each => each.Spec)]];
+        if (ExposedSecrets.List(file.Resources).Except(present.SelectMany(ExposedSecrets.List)).FirstOrDefault() is { } exposed)
+            return new ConfigurationError(file.FilePath, 0, 0, "", exposed);
         var known = present.SelectMany(specs => SharedDiskHazards.Find(specs, loaded.Nodes.Count)).Select(static each => each.Identity);
         var hazard = SharedDiskHazards.Find(file.GetResourcesFor(state), file.Nodes.Count)
             .ExceptBy(known, static each => each.Identity).FirstOrDefault();
