@@ -21,7 +21,9 @@ public sealed class NodeImageTests(ITestOutputHelper output)
         var blocks = ManualHosts.ReadCodeBlocks("recipes/in-containers.md");
         Assert.Equal(5, blocks.Count);
 
-        foreach (var block in blocks.Take(3)) await hosts.RunBlockAsync(block);
+        foreach (var block in blocks.Take(2)) await hosts.RunBlockAsync(block);
+        await lab.WaitForVotesAsync("n1", 1, 1);   // docker start returns before the daemon listens
+        await hosts.RunBlockAsync(blocks[2]);
         var join = Task.Run(() => hosts.RunBlockAsync(blocks[3] with { Text = $"{blocks[3].Text.TrimEnd()} 2>&1 | tee join" }));
         await lab.WaitUntilAsync("n2", "grep 'now start' join");
         await hosts.RunBlockAsync(blocks[4]);
