@@ -23,6 +23,9 @@ public sealed record ManagedDirectory(string ConfigurationFile)
     /// <summary>The absolute path of the file that holds the <see cref="InstalledVersion"/>.</summary>
     public string InstalledVersionFile => Path.Combine(Location, InstalledVersionName);
 
+    /// <summary>The absolute path of the file that holds the <see cref="InstalledSecrets"/>. Its mode is 0600.</summary>
+    public string InstalledSecretsFile => Path.Combine(Location, InstalledSecrets.FileName);
+
     /// <summary>The absolute path of the file that exists until <c>mbr cluster init</c> or <c>join</c> has completed.</summary>
     public string UnfinishedSetupFile => $"{ConfigurationFile}.unfinished";
 

@@ -119,6 +119,8 @@ internal sealed class DaemonCommandServer(
                 fencing.HandleAsync(fenceCommand, events).LogOnFailure("a fencing operation");
             else if (command is KeeperCommand.CheckInstall check) _installs.HandleAsync(check, events).LogOnFailure("a directory check");
             else if (command is KeeperCommand.InstallKeys keys) _installs.HandleAsync(keys, events).LogOnFailure("a change of keys");
+            else if (command is KeeperCommand.InstallSecrets secrets)
+                _installs.HandleAsync(secrets, events).LogOnFailure("a change of secrets");
             else if (command is KeeperCommand.Install install) _installs.HandleAsync(install, events).LogOnFailure("an installation");
             else if (command is KeeperCommand.RestrictConfiguration file) _installs.HandleAsync(file, events).LogOnFailure("a mode change");
             else if (command is KeeperCommand.AddReadinessTarget target) readiness.AddTarget(target);

@@ -41,6 +41,7 @@ namespace Membership.KeeperContract;
 [JsonDerivedType(typeof(SetBalancers), "balancers")]
 [JsonDerivedType(typeof(CheckInstall), "check-install")]
 [JsonDerivedType(typeof(InstallKeys), "install-keys")]
+[JsonDerivedType(typeof(InstallSecrets), "install-secrets")]
 [JsonDerivedType(typeof(Install), "install")]
 [JsonDerivedType(typeof(RestrictConfiguration), "restrict-configuration")]
 public abstract partial record KeeperCommand
@@ -447,6 +448,15 @@ public abstract partial record KeeperCommand
     /// <param name="Content">The new content.</param>
     /// <param name="Until">As for <see cref="Install"/>.</param>
     public sealed record InstallKeys(string ConfigurationFile, string Name, byte[] Content, long Until) : KeeperCommand;
+
+    /// <summary>
+    /// Durably replaces a managed node's record of the distributed secrets, and deletes the files that only the previous record lists.
+    /// The keeper responds with an install result.
+    /// </summary>
+    /// <param name="ConfigurationFile">The absolute path of the configuration file.</param>
+    /// <param name="Record">The text of the new record.</param>
+    /// <param name="Until">As for <see cref="Install"/>.</param>
+    public sealed record InstallSecrets(string ConfigurationFile, string Record, long Until) : KeeperCommand;
 }
 
 /// <summary>A fence device, such as a BMC or a PDU outlet, that can cut a node's power.</summary>

@@ -218,9 +218,12 @@ internal sealed class DaemonModules
         var review = new BundleReview(node, source.Directory, reload, store);
         var trials = new ProposalTrials(node, _parts.RingRecords.Resources, CreateTrialClient());
         var applier = new ConfigurationApplier(node, source, queue, store, review, edits, trials, reload);
+        var installer = CreateConfigurationInstaller();
+        var recorder = new SecretRecorder(node, source, store, _parts.RingRecords.Resources, installer, TimeProvider.System);
         return
         [
-            new DistributionWorker(node, source, queue, store, review, edits, trials, CreateConfigurationInstaller(), reload),
+            recorder,
+            new DistributionWorker(node, source, queue, store, review, edits, trials, installer, recorder, reload),
             new ConfigurationApi(node, source, store, review, edits, applier, keys, reload, _parts.Access.AccessControl),
         ];
     }

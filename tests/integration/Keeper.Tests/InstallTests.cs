@@ -1,4 +1,5 @@
 using System.Text;
+using Membership.Keeper.Fencing;
 using Membership.Keeper.Installation;
 using Membership.KeeperContract;
 using Membership.Linux;
@@ -114,6 +115,7 @@ public sealed class InstallTests : IDisposable
     [InlineData("managed\0x", "not a plain file name")]
     [InlineData("managed", "reserved")]
     [InlineData("installed-version", "reserved")]
+    [InlineData(".installed-secrets", "reserved")]
     [InlineData(".install-0", "reserved")]
     [InlineData(Yaml, "reserved")]
     [InlineData(Yaml + ".edited-0", "reserved")]
@@ -145,6 +147,39 @@ public sealed class InstallTests : IDisposable
         AssertRefused("expired", CreateCommand(1, "new") with { Until = LeasePage.MonotonicNowNs });
         AssertRefused("digest", CreateCommand(1, "new") with { Content = [1] });
         AssertRefused("2 MiB", CreateCommand(1, new string('a', KeeperDirectory.InstallBytesMax)));
+    }
+
+    [Fact]
+    public void Recorded_secret_serves_instead_of_its_file_until_the_next_installation_or_the_end_of_management()
+    {
+        var path = PathOf("pdu.secret");
+        Install(CreateCommand(1, "first"));
+        Record(("pdu.secret", "committed", true));
+        Assert.Equal("committed", SecretFile.Read(path));
+        Assert.Equal(OwnerOnly, File.GetUnixFileMode(PathOf(InstalledSecrets.FileName)));
+
+        File.Delete(path);
+        Assert.Equal(("committed", true), (SecretFile.Read(path), InstalledSecrets.Exists(path)));
+
+        Install(CreateCommand(2, "second"));
+        Assert.Equal(Password, SecretFile.Read(path));
+
+        Record(("pdu.secret", "committed", true));
+        File.Delete(PathOf("managed"));
+        Assert.Equal(Password, SecretFile.Read(path));
+    }
+
+    [Fact]
+    public void Only_an_unedited_file_that_leaves_the_record_is_deleted()
+    {
+        Install(CreateCommand(1, "first"));
+        foreach (var name in (string[])["unused", "kept", "edited", "own"]) File.WriteAllText(PathOf(name), "word");
+        File.CreateSymbolicLink(PathOf("link"), "own");
+        Record(("unused", "word", true), ("kept", "word", true), ("edited", "old", false), ("link", "word", false), ("gone", "", false));
+
+        Record(("kept", "word", false));
+
+        Assert.Equal([null, "word", "word", "word", "word"], ((string[])["unused", "kept", "edited", "own", "link"]).Select(Read));
     }
 
     [Fact]
@@ -231,6 +266,17 @@ public sealed class InstallTests : IDisposable
 
     private static void Install(KeeperCommand.Install command, Action? afterOperation = null) =>
         ConfigurationInstallation.Run(command, static _ => { }, afterOperation);
+
+    private void Record(params (string Name, string Text, bool IsInEffect)[] secrets)
+    {
+        var stamp = Assert.IsType<InstalledVersion>(new ManagedDirectory(PathOf(Yaml)).ReadInstalledVersion());
+        var files =
+            from secret in secrets
+            let content = Encoding.UTF8.GetBytes(secret.Text)
+            select (secret.Name, new InstalledSecret(InstalledVersion.DigestOf(content), secret.IsInEffect ? content : null));
+        var record = Encoding.UTF8.GetString(new InstalledSecrets(stamp, stamp.BundleDigest, files.ToDictionary()).Format());
+        ConfigurationInstallation.ReplaceSecrets(new KeeperCommand.InstallSecrets(PathOf(Yaml), record, long.MaxValue), static _ => { });
+    }
 
     private void Check(long sizeBytes) => ConfigurationInstallation.Check(new KeeperCommand.CheckInstall(PathOf(Yaml), sizeBytes));
 

@@ -1,3 +1,4 @@
+using System.Text;
 using Membership.Settings;
 
 namespace Membership.Configuration;
@@ -14,13 +15,19 @@ public static class AlertSecrets
 
     private static string Read(string path)
     {
+        var content = InstalledSecrets.FindContent(path) ?? ReadFile(path);
+        var secret = content.Length <= BytesMax ? Encoding.UTF8.GetString(content).TrimStart('\uFEFF').TrimEnd('\r', '\n') : "";
+        return secret.Length == 0 || secret.Any(char.IsControl)
+            ? throw new IOException($"secret file {path} must contain only the secret, as one line of 1 to {BytesMax} bytes")
+            : secret;
+    }
+
+    private static byte[] ReadFile(string path)
+    {
         if (SecretFilePermissions.CheckPermissions(path, $"secret file {path}") is { } reason) throw new IOException(reason);
 
         // A named pipe, which would block, has the length 0.
         var file = File.ResolveLinkTarget(path, returnFinalTarget: true)?.FullName ?? path;
-        var secret = new FileInfo(file).Length is > 0 and <= BytesMax ? File.ReadAllText(file).TrimEnd('\r', '\n') : "";
-        return secret.Length == 0 || secret.Any(char.IsControl)
-            ? throw new IOException($"secret file {path} must contain only the secret, as one line of 1 to {BytesMax} bytes")
-            : secret;
+        return new FileInfo(file).Length is > 0 and <= BytesMax ? File.ReadAllBytes(file) : [];
     }
 }

@@ -8,6 +8,7 @@ namespace Membership.Configuration;
 public static class BundledSecrets
 {
     /// <summary>Returns the file with its secrets. A secret that is neither supplied nor on this host is left out.</summary>
+    /// <remarks>A secret whose file was deleted keeps its committed content.</remarks>
     /// <exception cref="IOException">A secret file cannot be read.</exception>
     /// <exception cref="UnauthorizedAccessException">Permission to read a secret file was denied.</exception>
     public static BundleContent Collect(ClusterConfiguration file, IReadOnlyDictionary<string, byte[]>? supplied = null)
@@ -15,7 +16,9 @@ public static class BundledSecrets
         Dictionary<string, byte[]> secrets = [];
         foreach (var name in ListNames(file))
         {
-            if ((supplied?.GetValueOrDefault(name) ?? Read(file.ResolvePath(name))) is { } secret) secrets[name] = secret;
+            var path = file.ResolvePath(name);
+            if ((supplied?.GetValueOrDefault(name) ?? Read(path) ?? InstalledSecrets.FindContent(path)) is { } secret)
+                secrets[name] = secret;
         }
 
         return new BundleContent(file.FileContent, secrets);

@@ -12,11 +12,32 @@ internal static class SecretFile
     private const uint RootUserId = 0;
     private const UnixFileMode ForbiddenModeBits = ~(UnixFileMode.UserRead | UnixFileMode.UserWrite);
 
-    /// <summary>Returns the secret in the file, without the trailing newline.</summary>
+    /// <summary>Returns the secret without the trailing newline. For a distributed file, that is its committed content.</summary>
     /// <exception cref="ResourceException">
     /// The file is unreadable, is accessible to other users, or does not contain a valid secret.
     /// </exception>
     public static string Read(string path)
+    {
+        var bytes = FindCommitted(path) ?? ReadFile(path);
+        var secret = Encoding.UTF8.GetString(bytes).TrimEnd('\r', '\n');
+        if (bytes.Length > BytesMax || secret.Length == 0 || secret.Any(char.IsControl))
+            throw new ResourceException($"secret file {path} must contain only the secret, as one line of 1 to {BytesMax} bytes");
+        return secret;
+    }
+
+    private static byte[]? FindCommitted(string path)
+    {
+        try
+        {
+            return InstalledSecrets.FindContent(path);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
+        {
+            throw new ResourceException($"cannot read secret file {path}: {e.Message}");
+        }
+    }
+
+    private static byte[] ReadFile(string path)
     {
         // Open without blocking, in case the path is a named pipe.
         using var file = new SafeFileHandle(
@@ -30,11 +51,7 @@ internal static class SecretFile
             throw new ResourceException($"secret file {path} has permissions that are too open. Run: chmod 600 {path}");
 
         var bytes = new byte[BytesMax + 1];
-        var length = Read(file, bytes, path);
-        var secret = Encoding.UTF8.GetString(bytes, 0, length).TrimEnd('\r', '\n');
-        if (length > BytesMax || secret.Length == 0 || secret.Any(char.IsControl))
-            throw new ResourceException($"secret file {path} must contain only the secret, as one line of 1 to {BytesMax} bytes");
-        return secret;
+        return bytes[..Read(file, bytes, path)];
     }
 
     /// <summary>Returns the text with the secrets to which it refers.</summary>

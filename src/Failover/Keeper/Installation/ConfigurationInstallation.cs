@@ -63,6 +63,23 @@ internal static class ConfigurationInstallation
     /// <summary>Needs no marker, because it only takes permissions away.</summary>
     public static void Restrict(KeeperCommand.RestrictConfiguration command) => PrivateFile.Restrict(command.ConfigurationFile);
 
+    /// <summary>Deletes the unedited files that the new record lacks. The record comes last, so an interruption forgets none.</summary>
+    public static void ReplaceSecrets(KeeperCommand.InstallSecrets command, Action<string> log)
+    {
+        RequireInTime(command.Until);
+        var content = Encoding.UTF8.GetBytes(command.Record);
+        var next = InstalledSecrets.Parse(content) ?? throw new ResourceException("the record of the secrets is damaged.");
+        using var directory = Open(command.ConfigurationFile, next.Files.Values.Sum(static each => each.Content?.Length ?? 0), out _);
+        var previous = InstalledSecrets.Parse(directory.Read(InstalledSecrets.FileName) ?? []);
+        foreach (var (name, secret) in previous?.Files.ExceptBy(next.Files.Keys, static each => each.Key) ?? [])
+        {
+            RequirePlainName(name);
+            if (directory.DeleteIfUnchanged(name, secret.Digest)) log($"deleted the secret file {name}, which no kept version needs");
+        }
+
+        directory.Replace([new FileReplacement(InstalledSecrets.FileName, content)], null);
+    }
+
     private static void RequireInTime(long until)
     {
         if (LeasePage.MonotonicNowNs >= until) throw new ResourceException("the request expired before the keeper could begin.");
@@ -90,7 +107,7 @@ internal static class ConfigurationInstallation
         if (name is "" or "." or ".." || name.Any(static c => c == '/' || char.IsControl(c))
             || Encoding.UTF8.GetByteCount(name) > NameBytesMax)
             throw new ResourceException($"\"{name}\" is not a plain file name of at most {NameBytesMax} bytes.");
-        if (name is ManagedDirectory.MarkerName or ManagedDirectory.InstalledVersionName
+        if (name is ManagedDirectory.MarkerName or ManagedDirectory.InstalledVersionName or InstalledSecrets.FileName
             || name.StartsWith(TrustedDirectory.TemporaryPrefix, StringComparison.Ordinal))
             throw ReservedNameError(name);
     }

@@ -23,6 +23,9 @@ internal sealed class InstallCommandHandler(KeeperLog log, TimeProvider time)
     public Task HandleAsync(KeeperCommand.RestrictConfiguration restrict, ChannelWriter<KeeperEvent> events) =>
         RunAsync(() => ConfigurationInstallation.Restrict(restrict), events);
 
+    public Task HandleAsync(KeeperCommand.InstallSecrets secrets, ChannelWriter<KeeperEvent> events) =>
+        RunAsync(() => ConfigurationInstallation.ReplaceSecrets(secrets, log.WriteLine), events);
+
     private async Task RunAsync(Action work, ChannelWriter<KeeperEvent> events)
     {
         try

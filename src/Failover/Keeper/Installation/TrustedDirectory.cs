@@ -103,6 +103,15 @@ internal sealed class TrustedDirectory : IDisposable
         }
     }
 
+    /// <summary>Deletes a regular file whose content has this digest. Returns false if the name is anything else, or missing.</summary>
+    public bool DeleteIfUnchanged(string name, string digest)
+    {
+        if (new FileInfo(Path.Join(DescriptorPath, name)) is not { Exists: true, LinkTarget: null, Length: > 0 and <= ReadBytesMax }
+            || Read(name) is not { } content || InstalledVersion.DigestOf(content) != digest)
+            return false;
+        return FileCalls.UnlinkAt(Descriptor, name, 0) == 0 ? true : throw CreateError(Libc.Errno, "remove", PathOf(name));
+    }
+
     public void Dispose() => _handle.Dispose();
 
     private void RequireTrust()

@@ -1,6 +1,7 @@
 using Membership.Keeper.Resources;
 using Membership.KeeperContract;
 using Membership.Linux;
+using Membership.Settings;
 
 namespace Membership.Keeper.Readiness;
 
@@ -28,7 +29,7 @@ internal sealed class PrerequisiteChecker(IReadOnlyList<IResourceType> types, St
             if (ResourceCommonSettings.Parse(target.Settings).Health?.Command is [var command, ..])
                 check = Combine(check, CreateFileCheck(target, NotReadyCause.HealthCommandMissing, [command]));
             return target.SecretFiles is { } secrets
-                ? Combine(check, new(target.Name, true, () => secrets.All(File.Exists) ? null : NotReadyCause.SecretMissing))
+                ? Combine(check, new(target.Name, true, () => secrets.All(InstalledSecrets.Exists) ? null : NotReadyCause.SecretMissing))
                 : check;
         }
         catch (ResourceException)

@@ -30,8 +30,8 @@ internal sealed class HostCleanup(string configurationFile, string stateDirector
         string[] units = [PageUnit, "membershipd", "membership-keeper"];
         string[] records =
         [
-            directory.InstalledVersionFile, directory.UnfinishedSetupFile, new RestoredCheckpointsFile(node.StateDirectory).Location,
-            new RestoredTablesFile(node.StateDirectory).Location,
+            directory.InstalledSecretsFile, directory.InstalledVersionFile, directory.UnfinishedSetupFile,
+            new RestoredCheckpointsFile(node.StateDirectory).Location, new RestoredTablesFile(node.StateDirectory).Location,
         ];
         // A purge of the package deletes the marker and the state. Nothing then shows who wrote the key and the secrets, so they stay.
         if (!directory.IsManaged)

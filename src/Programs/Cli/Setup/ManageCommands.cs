@@ -47,6 +47,7 @@ internal static class ManageCommands
                 var files = new ManagedDirectory(Path.GetFullPath(path));
                 var wasManaged = files.IsManaged;
                 if (wasManaged) DurableFile.Delete(files.MarkerFile);
+                DeleteInstalledSecrets(files);
                 WriteResult(context, files, wasManaged);
                 return ExitCode.Ok;
             });
@@ -56,9 +57,16 @@ internal static class ManageCommands
     /// <param name="backup">The date of the backup from which the node is restored. The members compare it.</param>
     public static void WriteMarker(ManagedDirectory files, InstalledVersion? installed, DateTimeOffset? backup = null)
     {
+        DeleteInstalledSecrets(files);
         if (installed is null) DurableFile.Delete(files.InstalledVersionFile);
         else DurableFile.Write(files.InstalledVersionFile, installed.Format(), NewFile.SecretMode);
         DurableFile.Write(files.MarkerFile, ManagedDirectory.FormatMarker(backup), NewFile.PublicMode);
+    }
+
+    /// <summary>The secret files themselves count from here on, until the daemon of a managed node records them again.</summary>
+    private static void DeleteInstalledSecrets(ManagedDirectory files)
+    {
+        if (File.Exists(files.InstalledSecretsFile)) DurableFile.Delete(files.InstalledSecretsFile);
     }
 
     private static async Task<string> FindFileAsync(CommandContext context, CancellationToken cancellationToken)

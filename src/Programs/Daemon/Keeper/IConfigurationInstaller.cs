@@ -18,6 +18,9 @@ internal interface IConfigurationInstaller
         ManagedDirectory directory, InstalledVersion version, ReadOnlyMemory<byte> file, IReadOnlyDictionary<string, byte[]> secrets,
         CancellationToken cancellationToken);
 
+    /// <summary>Durably replaces the record of the secrets, and deletes those that leave it. Returns null or an error.</summary>
+    Task<string?> InstallSecretsAsync(ManagedDirectory directory, InstalledSecrets record, CancellationToken cancellationToken);
+
     /// <summary>Durably replaces the key file with this name in the configuration directory. Returns null or an error.</summary>
     Task<string?> InstallKeysAsync(ManagedDirectory directory, string name, string content, CancellationToken cancellationToken);
 }

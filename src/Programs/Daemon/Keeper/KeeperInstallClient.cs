@@ -70,6 +70,11 @@ internal sealed class KeeperInstallClient(
         }
     }
 
+    public Task<string?> InstallSecretsAsync(ManagedDirectory directory, InstalledSecrets record, CancellationToken cancellationToken) =>
+        RequestAsync(
+            new KeeperCommand.InstallSecrets(directory.ConfigurationFile, Encoding.UTF8.GetString(record.Format()), Until), InstallTimeout,
+            cancellationToken);
+
     private async Task<string?> RequestAsync(KeeperCommand command, TimeSpan timeout, CancellationToken cancellationToken) =>
         await ExchangeAsync([command], timeout, cancellationToken) switch
         {

@@ -8,6 +8,7 @@ using Membership.Daemon.State;
 using Membership.Daemon.Trials;
 using Membership.Daemon.Views;
 using Membership.KeeperContract;
+using Membership.Settings;
 
 namespace Membership.Daemon.Problems;
 
@@ -82,7 +83,7 @@ internal sealed class ProblemFactsCollector(
             ConfigurationState = state,
             ManagedMembers = managed,
             IsJoinUnfinished = state.Offered.FindNode(self.Id) is { Votes: 0 } && File.Exists(directory.UnfinishedSetupFile),
-            MissingSecretFile = ListSecretFiles(state.Offered).FirstOrDefault(static path => !File.Exists(path)),
+            MissingSecretFile = ListSecretFiles(state.Offered).FirstOrDefault(static path => !InstalledSecrets.Exists(path)),
             NextStart = NextStart?.CollectFacts(state.NextStart) ?? NextStartFacts.Healthy,
             KeyFileError = reload.KeyFileError,
             Keeper = keeper.IsResponding is { } answers

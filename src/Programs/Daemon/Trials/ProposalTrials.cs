@@ -38,7 +38,8 @@ internal sealed class ProposalTrials(DaemonContext node, ResourceHistory resourc
         return [.. (await keeper.TryChecksAsync([.. own[false]], file, CheckLimit, cancellationToken)).Concat(deferred).Take(FailuresMax)];
 
         bool IsArriving(string name) => content.Secrets.Any(secret => file.ResolvePath(secret.Key) == file.ResolvePath(name)
-            && BundledSecrets.Read(file.ResolvePath(name))?.SequenceEqual(secret.Value) != true);
+            && ReadInEffect(file.ResolvePath(name))?.SequenceEqual(secret.Value) != true);
+        static byte[]? ReadInEffect(string path) => InstalledSecrets.FindContent(path) ?? BundledSecrets.Read(path);
     }
 
     /// <summary>Warns of the checks that read a changed secret. Its previous content cannot stay in effect.</summary>

@@ -43,8 +43,11 @@ public sealed class DraftTests : IAsyncLifetime, IAsyncDisposable
         await _cluster.RunAsync(1, Apply($"name: app, {Sleep}, {Password}, restarts: 1"), 0, "db.secret is not used");
         AssertSecrets("new");
 
-        File.Delete(_cluster.GetPath(3, "db.secret"));
-        await _cluster.RunAsync(1, "resource move app n1");
+        // Only a file that the cluster does not distribute can be missing.
+        var own = GetPath("own.secret");
+        File.Copy(_cluster.GetPath(1, "db.secret"), own);
+        await _cluster.RunAsync(1, Apply($"name: app, {Sleep}, {Password.Replace("db.secret", own, StringComparison.Ordinal)}"));
+        File.Delete(own);
         await _cluster.WaitForAsync(1, "resource show app --json", "secret-missing");
     }
 

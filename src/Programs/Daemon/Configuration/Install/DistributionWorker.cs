@@ -22,6 +22,7 @@ internal sealed class DistributionWorker(
     LocalEdits edits,
     ProposalTrials trials,
     IConfigurationInstaller installer,
+    SecretRecorder recorder,
     ConfigurationReloader reload) : IDaemonModule
 {
     /// <summary>The error of every task on a node that has not opted in.</summary>
@@ -100,21 +101,26 @@ internal sealed class DistributionWorker(
         var (version, installed) = (install.Version, source.Installed);
         if ((installed?.Version ?? 0) < version.Version && store.ListVersions().Count == 0) SaveOriginalFiles(installed?.Version ?? 0);
         store.Save(install.Bundle, version);
-        if (installed?.BundleDigest != version.Digest)
-        {
-            var content = BundleContent.Unpack(install.Bundle.Content.Span);
-            var record = new InstalledVersion(version.Version, version.Digest, InstalledVersion.DigestOf(content.File));
-            var secrets = edits.AddCopiesOfEdits(content);
-            if (await installer.InstallAsync(Directory, record, content.File, secrets, cancellationToken) is { } error) return error;
-            source.SaveVersion(record, content.File, () => reload.Keys);
-            DistributionLog.Installed(node.Logger, version.Version, Printable.Escape(version.Author), Directory.ConfigurationFile);
-        }
+        if (installed?.BundleDigest != version.Digest
+            && await recorder.InstallAsync(() => WriteFilesAsync(install, cancellationToken), cancellationToken) is { } error)
+            return error;
 
         var loaded = await node.Host.QueryAsync(static ring => ring.Node.Distribution.LocalFileOrigin, cancellationToken);
         if (loaded.BundleDigest == version.Digest) return null;
         if (source.Committed is null && edits.IsFileEdited())
             return $"it runs from {Directory.ConfigurationFile}, which differs from that version. Run mbr config apply on that node.";
         return (await reload.ApplyAsync(null, cancellationToken)).Mistakes.FirstOrDefault()?.Message;
+    }
+
+    private async Task<string?> WriteFilesAsync(DistributionTask.Install install, CancellationToken cancellationToken)
+    {
+        var (version, content) = (install.Version, BundleContent.Unpack(install.Bundle.Content.Span));
+        var record = new InstalledVersion(version.Version, version.Digest, InstalledVersion.DigestOf(content.File));
+        var secrets = edits.AddCopiesOfEdits(content);
+        if (await installer.InstallAsync(Directory, record, content.File, secrets, cancellationToken) is { } error) return error;
+        source.SaveVersion(record, content.File, () => reload.Keys);
+        DistributionLog.Installed(node.Logger, version.Version, Printable.Escape(version.Author), Directory.ConfigurationFile);
+        return null;
     }
 
     /// <summary>Stores the loaded file, so that the first apply of a new or rebuilt cluster can be rolled back.</summary>
