@@ -77,7 +77,8 @@ internal static class Mbr
         root.Subcommands.Add(CreateCommandGroup("alert", "Test the receivers of alerts.", AlertTestCommand.Create(host)));
         root.Subcommands.Add(CreateCommandGroup(
             "node", "List and manage the configured nodes.", NodeListCommand.Create(host), NodeChangeCommands.CreateAddCommand(host),
-            NodeChangeCommands.CreateRemoveCommand(host), InviteCommand.CreateForReplacement(host), NodeStopCommand.Create(host),
+            NodeChangeCommands.CreateRemoveCommand(host, KeyRotation.LockOutAsync), InviteCommand.CreateForReplacement(host),
+            NodeStopCommand.Create(host),
             NodeResourceCommands.CreateStandbyCommand(host), WithAlias(NodeResourceCommands.CreateOnlineCommand(host), "unstandby"),
             NodeResourceCommands.CreateConfirmDownCommand(host)));
         root.Subcommands.Add(CreateCommandGroup(

@@ -9,6 +9,7 @@ namespace Membership.Settings.Enrollment;
 /// <remarks>Witnesses store the CA certificate, so the derivation and the subject must never change. See ADR 0011.</remarks>
 public static class DerivedAuthority
 {
+    private const string Subject = "CN=membership cluster";
     private const int ScalarBytes = 32;
     private const int SerialBytes = 16;
     private const string AlternativeNameOid = "2.5.29.17";
@@ -19,6 +20,20 @@ public static class DerivedAuthority
     {
         using var authority = Derive(cluster, clusterKey);
         return authority.ExportCertificatePem() + "\n";
+    }
+
+    /// <summary>Returns whether a PEM text begins with a certificate that has the name of such a CA.</summary>
+    public static bool IsCertificate(string pem)
+    {
+        try
+        {
+            using var certificate = X509Certificate2.CreateFromPem(pem);
+            return certificate is { Subject: Subject, Issuer: Subject };
+        }
+        catch (CryptographicException)
+        {
+            return false;
+        }
     }
 
     /// <summary>Generates a key, and a certificate for it with the given URI as its subject alternative name.</summary>
@@ -45,7 +60,7 @@ public static class DerivedAuthority
         scalar[0] &= 0x7f;   // below the order of the curve
         using var key = ECDsa.Create(new ECParameters { Curve = ECCurve.NamedCurves.nistP256, D = scalar });
         CryptographicOperations.ZeroMemory(scalar);
-        var request = new CertificateRequest("CN=membership cluster", key, HashAlgorithmName.SHA256);
+        var request = new CertificateRequest(Subject, key, HashAlgorithmName.SHA256);
         request.CertificateExtensions.Add(X509BasicConstraintsExtension.CreateForCertificateAuthority(pathLengthConstraint: 0));
         request.CertificateExtensions.Add(new X509KeyUsageExtension(X509KeyUsageFlags.KeyCertSign, critical: true));
         return request.CreateSelfSigned(PinnedTls.NotBefore, PinnedTls.NotAfter);

@@ -88,7 +88,7 @@ public sealed class TlsIdentity
         ClientCertificateRequired = true,
         EnabledSslProtocols = SslProtocols.Tls13,
         CertificateRevocationCheckMode = X509RevocationMode.NoCheck,
-        CertificateChainPolicy = CreateChainPolicy(),
+        CertificateChainPolicy = CreateChainPolicy(_authorities),
         AllowTlsResume = false,
         AllowRenegotiation = false,
         EncryptionPolicy = EncryptionPolicy.RequireEncryption,
@@ -106,7 +106,7 @@ public sealed class TlsIdentity
         // Windows 10 and macOS lack TLS 1.3. Other systems therefore offer their default versions, and the server sets the minimum.
         EnabledSslProtocols = OperatingSystem.IsLinux() ? SslProtocols.Tls13 : SslProtocols.None,
         CertificateRevocationCheckMode = X509RevocationMode.NoCheck,
-        CertificateChainPolicy = CreateChainPolicy(),
+        CertificateChainPolicy = CreateChainPolicy(_authorities),
         AllowTlsResume = false,
         AllowRenegotiation = false,
         EncryptionPolicy = EncryptionPolicy.RequireEncryption,
@@ -124,7 +124,16 @@ public sealed class TlsIdentity
     public bool Vouches(X509Certificate2 client, X509Certificate2Collection? between)
     {
         ArgumentNullException.ThrowIfNull(client);
-        using var chain = new X509Chain { ChainPolicy = CreateChainPolicy() };
+
+        // Among CAs of the same name, OpenSSL tries only the first unless the certificates have key identifiers.
+        var namesakes = _authorities.Where(IsSelfIssued).GroupBy(static root => root.Subject).Where(static roots => roots.Count() > 1);
+        return Vouches(client, between, _authorities)
+            || namesakes.SelectMany(static roots => roots).Any(root => Vouches(client, between, new X509Certificate2Collection(root)));
+    }
+
+    private static bool Vouches(X509Certificate2 client, X509Certificate2Collection? between, X509Certificate2Collection authorities)
+    {
+        using var chain = new X509Chain { ChainPolicy = CreateChainPolicy(authorities) };
         chain.ChainPolicy.ApplicationPolicy.Add(new Oid(ClientAuthentication));
         if (between is not null) chain.ChainPolicy.ExtraStore.AddRange(between);
         return chain.Build(client);
@@ -137,7 +146,7 @@ public sealed class TlsIdentity
     public const string ClientAuthentication = "1.3.6.1.5.5.7.3.2";
 
     // SslStream adds the purpose (server or client authentication) to the policy by itself.
-    private X509ChainPolicy CreateChainPolicy()
+    private static X509ChainPolicy CreateChainPolicy(X509Certificate2Collection authorities)
     {
         var policy = new X509ChainPolicy
         {
@@ -145,7 +154,7 @@ public sealed class TlsIdentity
             RevocationMode = X509RevocationMode.NoCheck,
             DisableCertificateDownloads = true,
         };
-        policy.CustomTrustStore.AddRange(_authorities);
+        policy.CustomTrustStore.AddRange(authorities);
         return policy;
     }
 

@@ -150,6 +150,11 @@ public sealed class TlsListener(IPEndPoint address, TlsCredentials credentials)
             return true;
         }
 
+        // The handshake has tried only one of the CAs with the issuer's name.
+        if (errors == SslPolicyErrors.RemoteCertificateChainErrors && certificate is X509Certificate2 client
+            && credentials.Current.Vouches(client))
+            return true;
+
         var why = certificate is null
             ? "it has no certificate"
             : $"its certificate ({certificate.Subject}) is not valid: "

@@ -20,7 +20,10 @@ internal sealed class ApplyWorkflow(ManagedConfigurationClient client, ApplyOpti
     public string? Question { get; init; }
 
     /// <summary>The steps that remain for the operator.</summary>
-    public IReadOnlyList<string> NextSteps { get; init; } = [];
+    public IReadOnlyList<string> NextSteps { get; set; } = [];
+
+    /// <summary>Runs once the change is active, and returns the steps that remain then.</summary>
+    public Func<Task<IReadOnlyList<string>>>? FinishAsync { get; init; }
 
     /// <summary>True once the cluster has committed the change, even if the wait fails afterwards.</summary>
     public bool IsCommitted { get; private set; }
@@ -51,6 +54,7 @@ internal sealed class ApplyWorkflow(ManagedConfigurationClient client, ApplyOpti
             if (IsCommitted && options.Wait > TimeSpan.Zero)
             {
                 await WaitUntilActiveAsync(response.Version, cancellationToken);
+                if (FinishAsync is not null) NextSteps = await FinishAsync();
                 await WaitForResourcesAsync(preview, cancellationToken);
                 ChangeErrors.ThrowIfMissed(await workflow.FindMissedRevocationAsync(preview, cancellationToken));
             }

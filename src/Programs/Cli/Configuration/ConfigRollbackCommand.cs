@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Google.Protobuf;
 using Membership.Changes;
 using Membership.Configuration;
 using Membership.Settings;
@@ -72,6 +73,7 @@ internal static class ConfigRollbackCommand
 
         var version = Choose(number, state, state.Desired?.Version ?? 0);
         var earlier = await client.ReadBundleAsync(version, includeSecrets: false, cancellationToken);
+        earlier.File = ByteString.CopyFrom(WitnessKey.KeepPresent(state.File, [.. earlier.File], [.. state.FileContent]));
         if (!options.MayOverwrite)
             ConfigurationClient.ThrowIfEdited(state, path => path == state.File && DurableFile.HasContent(path, earlier.File.Span));
         var change = new ConfigurationChange(earlier.File, state.InstalledVersion);
@@ -102,8 +104,11 @@ internal static class ConfigRollbackCommand
         CommandContext context, ApplyOptions options, ManagedConfiguration state, ulong? number, Func<ulong, Task<BundleContent?>> find,
         CancellationToken cancellationToken)
     {
-        var version = await ChooseLocallyAsync(number, state, find);
-        var earlier = await find(version);
+        var installed = state.Managed ? (await find(state.InstalledVersion))?.File : null;
+        async Task<BundleContent?> FindAsync(ulong each) =>
+            await find(each) is { } found ? found with { File = WitnessKey.KeepPresent(state.File, found.File, installed) } : null;
+        var version = await ChooseLocallyAsync(number, state, FindAsync);
+        var earlier = await FindAsync(version);
         if (earlier is null) throw new CliException(ErrorCatalogue.NoSuchVersion, ("detail", $"this node does not have version {version}"));
         var present = File.Exists(state.File) ? DurableFile.Read(state.File) : [];
         var lines = RedactedDiff.Compare(DurableFile.Decode(present), DurableFile.Decode(earlier.File));

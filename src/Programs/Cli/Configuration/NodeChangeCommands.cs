@@ -53,12 +53,14 @@ internal static class NodeChangeCommands
     }
 
     /// <summary>Builds <c>node remove</c>.</summary>
-    public static Command CreateRemoveCommand(CliHost host)
+    /// <param name="lockOut">Rotates the key that the named host has, and returns the step that remains for the operator.</param>
+    public static Command CreateRemoveCommand(
+        CliHost host, Func<ManagedConfigurationClient, string, CancellationToken, Task<string>> lockOut)
     {
         var name = new Argument<string>("NAME") { Description = "The name or id of the node." };
         var command = new Command(
             "remove",
-            "Remove a node from the configuration. A managed cluster applies the change on all nodes. "
+            "Remove a node from the configuration. A managed cluster applies the change, and rotates its key if that node is down. "
             + "Otherwise, follow the steps that this command lists before you stop the node's daemon.") { name };
         return WithEdit(command, host, (parse, file, text) =>
         {
@@ -66,12 +68,19 @@ internal static class NodeChangeCommands
             var after = NodeRemoval.Apply(text, node);
             return new NodeListChange(
                 "removed", node, after, NodeChangeInstructions.AfterRemoving(file, new NodeList(file, after), node),
-                [
-                    $"on {node.Name}, run: mbr cluster leave --force",
-                    $"run mbr key rotate and change the passwords, because {node.Name} still has them",
-                ]);
+                [$"on {node.Name}, run: mbr cluster leave --force", DescribeRotation(node.Name)])
+            { FinishAsync = FinishAsync };
+
+            // A rotation would cut a running node off with its clients, and perhaps with checkpoints that it has yet to hand over.
+            async Task<string> FinishAsync(ManagedConfigurationClient client, CancellationToken token) =>
+                (await client.Context.ReadStatusAsync(client.Daemon, token)).View?.Members.Any(member => member.Node == node.Id) == true
+                    ? $"{DescribeRotation(node.Name)}; the key was not rotated, because {node.Name} is still running"
+                    : await lockOut(client, node.Name, token);
         });
     }
+
+    /// <summary>Returns the step that remains while the key of a former node is valid.</summary>
+    public static string DescribeRotation(string host) => $"run mbr key rotate and change the passwords, because {host} still has them";
 
     private static Command WithEdit(Command command, CliHost host, Func<ParseResult, string, NodeList, NodeListChange> edit)
     {
@@ -101,7 +110,13 @@ internal static class NodeChangeCommands
                     ("help", $"{context.ClientName} --help"));
             var edited = edit(parse, start.File, new NodeList(start.Edit()) { HighestKnownId = start.HighestNodeId });
             var change = new ConfigurationChange(edited.Text, start);
-            await new ApplyWorkflow(client, options, change) { NextSteps = edited.ManagedNextSteps }.RunAsync(cancellationToken);
+            await new ApplyWorkflow(client, options, change)
+            {
+                NextSteps = edited.ManagedNextSteps,
+                FinishAsync = edited.FinishAsync is { } finish
+                    ? async () => [.. edited.ManagedNextSteps.SkipLast(1), await finish(client, cancellationToken)]
+                    : null,
+            }.RunAsync(cancellationToken);
         });
     }
 
@@ -153,5 +168,9 @@ internal static class NodeChangeCommands
             ErrorCatalogue.NoSuchNode, ("node", requestedName), ("names", string.Join(", ", nodes.Select(static node => node.Name))));
 
     private sealed record NodeListChange(
-        string Verb, NodeListEntry Node, string Text, IReadOnlyList<string> NextSteps, IReadOnlyList<string> ManagedNextSteps);
+        string Verb, NodeListEntry Node, string Text, IReadOnlyList<string> NextSteps, IReadOnlyList<string> ManagedNextSteps)
+    {
+        /// <summary>Tries the last of the <see cref="ManagedNextSteps"/>, and returns what remains of it.</summary>
+        public Func<ManagedConfigurationClient, CancellationToken, Task<string>>? FinishAsync { get; init; }
+    }
 }

@@ -35,6 +35,7 @@ internal sealed record SetupProgressJson(string Progress) : IJsonDocument
 }
 
 /// <summary>The output of <c>mbr key rotate</c>.</summary>
+/// <param name="WitnessKeyId">An earlier key that the witness still trusts. Always null, because the command then fails.</param>
 internal sealed record RotatedKeyJson(uint KeyId, IEnumerable<string> Nodes, uint? WitnessKeyId) : IJsonDocument
 {
     JsonTypeInfo IJsonDocument.TypeInfo => SetupJsonContext.Default.RotatedKeyJson;

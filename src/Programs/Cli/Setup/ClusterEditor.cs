@@ -13,6 +13,8 @@ internal sealed class ClusterEditor(CommandContext context, ManagedConfiguration
 
     public CommandContext Context => context;
 
+    public ManagedConfigurationClient Client => client;
+
     /// <summary>Tells the cluster that an absent node's host is off, so that its exclusive resources can start elsewhere.</summary>
     public Task ConfirmDownAsync(uint node, CancellationToken cancellationToken) =>
         context.WithinTimeoutAsync("changing the node", token => client.Daemon.Resources.ConfirmDownAsync(node, token), cancellationToken);

@@ -72,5 +72,7 @@ internal sealed class ClusterFile(string path, string text)
         return From(changes.Aggregate(editor, static (each, change) => each.With(["quorum", "witness", change.Key], change.Value)));
     }
 
+    public ClusterFile WithWitnessKey(int keyId) => new(Location, WitnessKey.Set(Location, Text, keyId));
+
     private ClusterFile From(YamlEditor editor) => new(Location, editor.Text);
 }

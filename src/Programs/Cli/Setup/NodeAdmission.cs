@@ -130,7 +130,9 @@ internal sealed class NodeAdmission
         var present = await _cluster.EditAsync(
             current => GrantVotes(current, name), null, current => ExplainAbsence(current, name), cancellationToken);
         var links = GetNode(present, name).Links.Select(static link => link.ToString());
-        return new JoinReply(Result: new JoinedHost(present.File.Cluster, name, [.. links], [.. ListWarnings(present, request)]));
+        string[] oldHost = IsReplacement ? [await KeyRotation.LockOutAsync(_cluster.Client, "the old host", cancellationToken)] : [];
+        return new JoinReply(
+            Result: new JoinedHost(present.File.Cluster, name, [.. links], [.. oldHost, .. ListWarnings(present, request)]));
     }
 
     private ClusterFile? GrantVotes(SettledCluster present, string name) =>
@@ -146,10 +148,9 @@ internal sealed class NodeAdmission
             $"check that its daemon runs, and open UDP and TCP port {string.Join(", ", ports)} between all nodes");
     }
 
-    private IEnumerable<string> ListWarnings(SettledCluster present, JoinRequest request)
+    private static IEnumerable<string> ListWarnings(SettledCluster present, JoinRequest request)
     {
         var file = present.File;
-        if (IsReplacement) yield return "the old host still has the cluster key and the passwords. Run: mbr key rotate";
         if (file is { TotalVotes: 2, Witness: null, QuorumMode: "majority" } && file.Quorum?.Find("tie_breaker") is null)
             yield return "quorum now needs both nodes. Add a third node (mbr cluster invite) or a witness (mbr cluster invite --witness).";
         if (file.TotalVotes % 2 == 1 && file.Witness?.GetScalarText("algorithm") == "ffsplit")

@@ -1,7 +1,10 @@
+using System.Net;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using Membership.Configuration;
 using Membership.Daemon.Witness;
+using Membership.Daemon.Witness.Server;
+using Membership.Grpc.Tls;
 using Membership.Settings.Enrollment;
 
 namespace Membership.Daemon.Tests.Witness;
@@ -36,6 +39,46 @@ public sealed class WitnessEnrollmentTests
         Assert.Equal(isTrusted, chain.Build(node));
         Assert.Null(NodeCertificate.Validate(node, "Web", "n1"));
         Assert.DoesNotContain("PRIVATE", pem, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Witness_follows_a_rotation_across_restarts_until_it_is_invited_again()
+    {
+        var folder = Directory.CreateTempSubdirectory("enrolled").FullName;
+        try
+        {
+            var files = new TlsFiles { Authorities = $"{folder}/ca.pem", Certificate = $"{folder}/own.pem", Key = $"{folder}/own.pem" };
+            using var identity = PinnedTls.CreateIdentity();
+            using var key = identity.GetECDsaPrivateKey();
+            File.WriteAllText(files.Key, $"{identity.ExportCertificatePem()}\n{key?.ExportPkcs8PrivateKeyPem()}\n");
+            File.SetUnixFileMode(files.Key, UnixFileMode.UserRead);
+            File.WriteAllText(files.Authorities, Authority(1));
+            var configuration = new WitnessServerConfiguration(new IPEndPoint(IPAddress.Loopback, 0), files, [new("web", null)]);
+            EnrolledAuthorities Start() => Assert.IsType<EnrolledAuthorities>(EnrolledAuthorities.Open(configuration, folder));
+            var witness = Start();
+
+            Assert.Contains("lock itself out", witness.Replace([Authority(2)], Node(1)), StringComparison.Ordinal);
+            Assert.Contains("derived", witness.Replace([Authority(1), "text"], Node(1)), StringComparison.Ordinal);
+            Assert.Null(witness.Replace([Authority(1), Authority(2)], Node(1)));
+            Assert.Equal([1, 2], ListTrusted(witness));
+            Assert.Null(witness.Replace([Authority(2)], Node(2)));
+            Assert.Contains("no longer trusted", witness.Replace([Authority(1)], Node(1)), StringComparison.Ordinal);
+            Assert.Equal([2], ListTrusted(Start()));
+
+            File.WriteAllText(files.Authorities, Authority(3));
+            Assert.Equal([3], ListTrusted(Start()));
+            File.WriteAllText(files.Authorities, identity.ExportCertificatePem());
+            Assert.Null(EnrolledAuthorities.Open(configuration, folder));
+        }
+        finally
+        {
+            Directory.Delete(folder, recursive: true);
+        }
+
+        static string Authority(int key) => DerivedAuthority.ExportCertificate("web", [(byte)key, .. new byte[31]]);
+        static X509Certificate2 Node(int key) => DerivedAuthority.Issue("web", [(byte)key, .. new byte[31]], "membership://web/node/n1");
+        static IEnumerable<int> ListTrusted(EnrolledAuthorities witness) =>
+            Enumerable.Range(1, 3).Where(key => witness.Credentials.Current.Vouches(Node(key)));
     }
 
     [Theory]

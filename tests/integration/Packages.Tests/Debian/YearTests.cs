@@ -68,9 +68,13 @@ public sealed class YearTests(ITestOutputHelper output)
         Assert.NotEqual(key, hosts.Run("n1", "grep ' active ' /etc/membership/web.key"));
         hosts.Run("witness", RestartOnStateOfRoot);
 
-        // The witness now trusts only the new key, so the version before its second invitation would lose its votes.
+        // The witness now trusts only the new key, so a rollback keeps that one, and a file with the old one is refused.
+        hosts.Run("n1", "mbr config rollback --yes | grep 'nothing to apply'");
+        hosts.Run(
+            "n1",
+            "sed 's/key_id: 2/key_id: 1/' /etc/membership/membership.yaml >old.yaml && ! mbr config apply old.yaml --yes 2>refusal && "
+            + "grep 'does not accept these credentials' refusal");
         await hosts.TypeAsync(_page["Add a witness"]);
-        hosts.Run("n1", "! mbr config rollback --yes 2>refusal && grep 'does not accept these credentials' refusal");
         await RebootInTurnAsync(hosts, "witness", "n1", "n2");
 
         hosts.PowerOff("n2");

@@ -40,6 +40,21 @@ public sealed class KeyRotationTests : IAsyncLifetime, IAsyncDisposable
     }
 
     [Fact]
+    public async Task Removal_rotates_the_key_once_all_other_nodes_run_and_the_removed_one_does_not()
+    {
+        var options = $"--yes --config {_cluster.GetPath(1)}";
+        await _cluster.RunAsync(1, $"node add n4 127.0.2.14 --votes 0 {options}");
+        _cluster.Daemons.Kill(3);
+        await _cluster.Daemons.WaitForQuorateViewAsync();
+
+        await _cluster.RunAsync(1, $"node remove n4 {options}", 0, "next: run mbr key rotate", "n3 would miss the new key");
+        await _cluster.RunAsync(1, $"node remove n3 {options}", 0, "its key is no longer accepted");
+        await _cluster.RunAsync(1, $"node remove n2 {options}", 0, "next: run mbr key rotate", "n2 is still running");
+
+        Assert.Matches(@"\n1 retired \S+\n2 active \S+\n$", _cluster.Read(1, KeyFile));
+    }
+
+    [Fact]
     public async Task Key_that_only_one_node_has_is_refused_and_a_rotation_repairs_the_file()
     {
         var next = _cluster.GetPath(1, "next.key");

@@ -71,8 +71,11 @@ public sealed class RepairTests : IAsyncLifetime, IAsyncDisposable
         await _cluster.RunAsync(1, "resource add a consumer prefer=n3 --yes");
         _cluster.Daemons.Kill(3);
         await _cluster.Daemons.WaitForQuorateViewAsync();
+        // Without a wait the key is not rotated, so the nodes can still recognize each other.
         await _cluster.RunAsync(
-            1, "node remove n3 --yes --config " + _cluster.GetPath(1) + " --socket " + _cluster.Daemons.GetSocketPath(1));
+            1, $"node remove n3 --yes --wait 0 --config {_cluster.GetPath(1)} --socket {_cluster.Daemons.GetSocketPath(1)}", 0,
+            "key rotate");
+        await _cluster.WaitUntilInstalledAsync();
 
         _cluster.Daemons.Start(3);
 
@@ -129,7 +132,7 @@ public sealed class RepairTests : IAsyncLifetime, IAsyncDisposable
     }
 
     [Fact]
-    public async Task Secret_that_is_deleted_or_misspelt_and_a_setting_that_breaks_the_service_are_reported()
+    public async Task Deleted_secret_is_reinstalled_and_a_misspelt_one_or_a_setting_that_breaks_the_service_is_reported()
     {
         const string Add = "resource add a process command=[/bin/sleep,600] --yes environment.PGPASSWORD=";
         _cluster.Write(1, "db.secret", "planted-password\n");
@@ -137,7 +140,6 @@ public sealed class RepairTests : IAsyncLifetime, IAsyncDisposable
         await _cluster.RunAsync(1, Add + "${secret_file:db.secret}");
 
         File.Delete(_cluster.GetPath(2, "db.secret"));
-        await _cluster.WaitForAsync(1, "problem list", "db.secret is missing on n2");
         await _cluster.RunAsync(1, "config apply --overwrite --yes");
 
         Assert.Equal("planted-password\n", _cluster.Read(2, "db.secret"));

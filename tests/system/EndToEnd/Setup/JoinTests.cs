@@ -100,6 +100,34 @@ public sealed class JoinTests(ITestOutputHelper output) : IDisposable
     }
 
     [LabFact]
+    public async Task Rotation_and_replacement_lock_the_old_key_out_of_the_witness()
+    {
+        await _lab.InitAsync();
+        await _lab.AddAsync("n2");
+        await _lab.AddAsync(Witness, "--witness");
+
+        _lab.Run(Witness, "systemctl stop membership-witness");
+        await _lab.Mbr("n1", "key", "rotate").ExpectExitAsync(65, "key 1 may still open the witness");
+        _lab.Run(Witness, "systemctl start membership-witness");
+        await _lab.Mbr("n1", "key", "rotate").ExpectExitAsync(0, "key 3 is active");
+
+        // The nodes still have key 1, with which they try the witness before they accept this file.
+        _lab.Run(Witness, "systemctl restart membership-witness");
+        await _lab.WaitForVotesAsync("n1", 3, 3);
+        _lab.Run("n1", $"sed 's/key_id: 3/key_id: 1/' {ConfigurationFile} >/var/tmp/old.yaml");
+        await _lab.Mbr("n1", "config", "apply", "/var/tmp/old.yaml", "--yes").ExpectExitAsync(65, "key_id at 3");
+        await _lab.Mbr("n1", "config", "rollback", "--yes").ExpectExitAsync(0, "nothing to apply");
+
+        _lab.PowerOff("n2");
+        await _lab.WaitForVotesAsync("n1", 2, 3);
+        var replace = _lab.Mbr("n1", "node", "replace", "n2", "--yes", "--port", "0");
+        await _lab.Mbr("n3", "cluster", "join", await replace.WaitForLineAsync("mbr1_"), "--name", "n2").ExpectExitAsync();
+        await replace.ExpectExitAsync(0, "its key is no longer accepted (key 4 is active)");
+        _lab.PowerOff("n1");
+        await _lab.WaitForVotesAsync("n3", 2, 3);
+    }
+
+    [LabFact]
     public async Task Invited_witness_gets_no_secret_and_keeps_a_pair_quorate_after_a_key_rotation()
     {
         await _lab.InitAsync();

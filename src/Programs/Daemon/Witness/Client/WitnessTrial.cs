@@ -39,7 +39,10 @@ internal static class WitnessTrial
         catch (Exception error) when (error is RpcException or TlsFileException)
         {
             return $"the witness at {next.Address} does not answer or does not accept these credentials, so it would give no votes. "
-                + "To set it up again, run mbr witness add.";
+                + (active.Quorum.Witness?.Enrollment is { } known && known.Fingerprint == next.Enrollment.Fingerprint
+                    && known.KeyId != next.Enrollment.KeyId
+                    ? $"Keep quorum.witness.key_id at {known.KeyId}, which a key rotation may have set."
+                    : "To set it up again, run mbr witness add.");
         }
     }
 }

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using Grpc.Core;
 using Membership.Grpc.Errors;
 using Membership.Grpc.Server;
+using Membership.Grpc.Server.Tls;
 using Membership.V1;
 
 namespace Membership.Daemon.Witness.Server;
@@ -15,6 +16,9 @@ internal sealed class WitnessApi(WitnessServerConfiguration configuration, Witne
 
     /// <summary>The maximum number of messages per second in one session; exceeding it ends the session. A node needs only a few.</summary>
     public const int MessagesPerSecondMax = 50;
+
+    /// <summary>The CAs of a witness that joined by invitation, and the listener that uses them. Null for any other witness.</summary>
+    public (EnrolledAuthorities Authorities, TlsListener Listener)? Enrollment { get; init; }
 
     public override async Task Session(
         IAsyncStreamReader<WitnessRequest> requests, IServerStreamWriter<WitnessAnswer> answers, ServerCallContext context)
@@ -40,6 +44,16 @@ internal sealed class WitnessApi(WitnessServerConfiguration configuration, Witne
         {
             await loop.DisconnectAsync(session);
         }
+    }
+
+    public override Task<ReplaceAuthoritiesResponse> ReplaceAuthorities(ReplaceAuthoritiesRequest request, ServerCallContext context)
+    {
+        if (Enrollment is not var (authorities, listener) || context.GetClientCertificate() is not { } caller)
+            throw Reject(context, StatusCode.FailedPrecondition, "WITNESS_REFUSED", "the operator manages the CAs of this witness");
+        if (authorities.Replace(request.Certificates, caller) is { } refusal)
+            throw Reject(context, StatusCode.FailedPrecondition, "WITNESS_REFUSED", refusal);
+        listener.Refresh();
+        return Task.FromResult(new ReplaceAuthoritiesResponse());
     }
 
     private static async Task<WitnessHello> ReadHelloAsync(IAsyncStreamReader<WitnessRequest> requests, ServerCallContext context)

@@ -40,11 +40,13 @@ internal static class WitnessProcess
         var configuration = WitnessServerConfiguration.ReadFile(line.ConfigFile);
         using var loggers = LogSetup.CreateLoggerFactory(line.LogFormat ?? LogSetup.DefaultFormat, line.LogLevel);
         var logger = loggers.CreateLogger("witness");
-        var credentials = LoadCredentials(configuration);
+        var configured = LoadCredentials(configuration);
+        using var store = WitnessGrantStore.Open(line.StateDirectory);
+        var enrolled = EnrolledAuthorities.Open(configuration, line.StateDirectory);
+        var credentials = enrolled?.Credentials ?? configured;
         credentials.Changed +=
             identity => WitnessLog.CertificatesReloaded(logger, identity.ExpiresAt.ToString("u", CultureInfo.InvariantCulture));
         credentials.Refused += unusable => WitnessLog.CertificatesNotReloaded(logger, unusable.Message);
-        using var store = WitnessGrantStore.Open(line.StateDirectory);
         var loop = new WitnessLoop(store, new MonotonicClock(), logger);
         var refusals = new PeerRejectionLog(logger);
         var listener = new TlsListener(configuration.Listen, credentials) { Refused = refusals.LogRejection };
@@ -57,7 +59,8 @@ internal static class WitnessProcess
         using var ends = new CancellationTokenSource();
         var running = loop.RunAsync(ends.Token);
         var refreshing = RefreshCertificatesAsync(listener, ends.Token);
-        await using var server = await StartServerAsync(configuration, listener, loop, loggers, refusals);
+        var api = new WitnessApi(configuration, loop, refusals) { Enrollment = enrolled is null ? null : (enrolled, listener) };
+        await using var server = await StartServerAsync(configuration, listener, api, loggers);
         WitnessLog.Ready(
             logger, DaemonVersion.Text, string.Join(", ", server.Addresses), DescribeClusters(configuration),
             Path.GetFullPath(line.StateDirectory));
@@ -83,7 +86,7 @@ internal static class WitnessProcess
     }
 
     private static async Task<GrpcServer> StartServerAsync(
-        WitnessServerConfiguration configuration, TlsListener listener, WitnessLoop loop, ILoggerFactory loggers, PeerRejectionLog refusals)
+        WitnessServerConfiguration configuration, TlsListener listener, WitnessApi api, ILoggerFactory loggers)
     {
         var settings = new GrpcServerSettings
         {
@@ -93,8 +96,7 @@ internal static class WitnessProcess
         };
         try
         {
-            return await GrpcServer.StartAsync(
-                settings, map => map.MapGrpcService(new WitnessApi(configuration, loop, refusals)), CancellationToken.None);
+            return await GrpcServer.StartAsync(settings, map => map.MapGrpcService(api), CancellationToken.None);
         }
         catch (Exception unusable) when (unusable is IOException or UnauthorizedAccessException or System.Net.Sockets.SocketException)
         {
