@@ -7,20 +7,20 @@ namespace Membership.Configuration;
 public static partial class AddedWarnings
 {
     /// <summary>Checks the previous content as the same file, and returns the warnings that only the proposed one has.</summary>
-    public static async Task<IReadOnlyList<ConfigurationError>> ListAsync(byte[] previous, ConfigurationResult proposed) =>
+    public static async Task<IReadOnlyList<ConfigurationWarning>> ListAsync(byte[] previous, ConfigurationResult proposed) =>
         proposed is { Configuration: { } file, Warnings.Count: > 0 }
             ? List(await ConfigurationCheck.CheckAsync(file.FilePath, previous, null), proposed)
             : [];
 
     /// <summary>Returns the warnings that only the second result has. A warning that has merely moved in the file is not new.</summary>
-    public static IReadOnlyList<ConfigurationError> List(ConfigurationResult before, ConfigurationResult after)
+    public static IReadOnlyList<ConfigurationWarning> List(ConfigurationResult before, ConfigurationResult after)
     {
         var known = Identify(before).Select(static each => each.Identity).ToList();
         return [.. Identify(after).Where(each => !known.Remove(each.Identity)).Select(static each => each.Warning)];
     }
 
     /// <summary>The index of a list item is replaced by the item's name, or dropped if it has none.</summary>
-    private static IEnumerable<(ConfigurationError Warning, string Identity)> Identify(ConfigurationResult result)
+    private static IEnumerable<(ConfigurationWarning Warning, string Identity)> Identify(ConfigurationResult result)
     {
         var root = result is { Configuration: { } file, Warnings.Count: > 0 }
             ? YamlReader.Read(file.FileContent, new ConfigurationErrorList(file.FilePath))

@@ -24,7 +24,7 @@ internal abstract record ReviewResult
         : ReviewResult
     {
         /// <summary>The warnings of <c>config check</c> about the whole file.</summary>
-        public IReadOnlyList<ConfigurationError> Warnings { get; init; } = [];
+        public IReadOnlyList<ConfigurationWarning> Warnings { get; init; } = [];
     }
 }
 
