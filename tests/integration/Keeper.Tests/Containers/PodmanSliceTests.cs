@@ -21,6 +21,7 @@ public class PodmanSliceTests
             case $1 in
                 create) echo "$*" >>'{calls}'; echo 'Error: refused'; exit 125 ;;
                 info) echo 'manager {manager}' ;;
+                image) echo 'json null' ;;
             esac
             """);
 
