@@ -2,7 +2,7 @@ using System.Text.Json;
 
 namespace Membership.Keeper.Tests;
 
-/// <summary>The flag that prevents a core file also closes /proc/PID/environ to peers without CAP_SYS_PTRACE, which shows it.</summary>
+/// <summary>The flag that prevents a core file also closes /proc/PID/exe to peers without CAP_SYS_PTRACE, which shows it.</summary>
 [Trait("Depth", "daemons")]
 public sealed class CoreFileTests
 {
@@ -12,7 +12,7 @@ public sealed class CoreFileTests
     public async Task Keeper_is_dumpable_only_on_request_and_its_service_always(string isAllowed, string dumpable)
     {
         const string Script =
-            "cat /proc/$PPID/environ >/dev/null 2>&1 && printf 'keeper '; cat /proc/$$/environ >/dev/null && echo service";
+            "readlink /proc/$PPID/exe >/dev/null && printf 'keeper '; readlink /proc/$$/exe >/dev/null && echo service";
         string[] unprivileged = Environment.IsPrivilegedProcess ? ["setpriv", "--bounding-set=-sys_ptrace"] : [];
         await using var keeper =
             await KeeperHarness.StartAsync(wrapperCommand: [.. unprivileged, "env", $"MEMBERSHIP_CORE_FILES={isAllowed}"]);
