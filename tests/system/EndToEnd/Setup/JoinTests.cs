@@ -118,8 +118,9 @@ public sealed class JoinTests(ITestOutputHelper output) : IDisposable
         await _lab.Mbr("n1", "config", "apply", "/var/tmp/old.yaml", "--yes").ExpectExitAsync(65, "key_id at 3");
         await _lab.Mbr("n1", "config", "rollback", "--yes").ExpectExitAsync(0, "nothing to apply");
 
+        _lab.Run("n1", "mbr resource add a process command=[/usr/bin/sleep,600] prefer=[n2,n1] --yes");
         _lab.PowerOff("n2");
-        await _lab.WaitForVotesAsync("n1", 2, 3);
+        await _lab.WaitForOutputAsync("n1", "resource show a", "running on n1");
         var replace = _lab.Mbr("n1", "node", "replace", "n2", "--yes", "--port", "0");
         await _lab.Mbr("n3", "cluster", "join", await replace.WaitForLineAsync("mbr1_"), "--name", "n2").ExpectExitAsync();
         await replace.ExpectExitAsync(0, "its key is no longer accepted (key 4 is active)");
