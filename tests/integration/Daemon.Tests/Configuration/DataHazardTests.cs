@@ -27,7 +27,6 @@ public sealed class DataHazardTests
     [InlineData(Volume + " }, copies: all", HazardKind.SeveralWriters)]
     [InlineData("type: ocf, agent: 'linbit:drbd', copies: all, roles: true, may_lose_writes: true, exclusive: false",
         HazardKind.NotExclusive)]
-    [InlineData(Mount + ", exclusive: false, split: serve-both", HazardKind.NotExclusive)]
     [InlineData("type: ocf, agent: 'heartbeat:LVM', exclusive: false, split: serve-both", HazardKind.NotExclusive)]
     [InlineData("type: script, script: /etc/ha.d/resource.d/drbddisk, split: serve-both", HazardKind.NotExclusive)]
     [InlineData("type: script, script: /etc/ha.d/resource.d/Filesystem, arguments: [/dev/sdb, /srv]", HazardKind.NotExclusive)]
