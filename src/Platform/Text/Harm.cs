@@ -21,7 +21,7 @@ public enum HarmOrigin
     /// <summary>It needs a setting or a command that the operator has chosen.</summary>
     Chosen,
 
-    /// <summary>Its settings fail <c>config check</c>, and no change can add them. Only a file that has them already keeps running.</summary>
+    /// <summary>Its settings fail <c>config check</c>, and no change can add them. A file that has them already still starts.</summary>
     Refused,
 
     /// <summary>It needs an event that no cluster can prevent.</summary>
