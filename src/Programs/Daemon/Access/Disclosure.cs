@@ -38,7 +38,7 @@ internal static partial class Disclosure
     public static string Withhold(string text) => ConfidentialPattern().Replace(text, $"${{lead}}{InlineSecrets.Placeholder}");
 
     /// <summary>The names and values that applications choose must return unchanged, and never quote a command.</summary>
-    private static bool IsApplicationData(IMessage message) => message.Descriptor.File.Name
+    private static bool IsApplicationData(IMessage message) => message is SubscribeResponse || message.Descriptor.File.Name
         is "membership/v1/locks.proto" or "membership/v1/group.proto" or "membership/v1/checkpoints.proto";
 
     private static RpcException Filter(RpcException error, Func<string, string> rewrite)
