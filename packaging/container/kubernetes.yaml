@@ -106,7 +106,7 @@ spec:
             - { name: state, mountPath: /var/lib/membership }
       volumes:
         - name: configuration
-          configMap: { name: membership }
+          configMap: { name: membership, defaultMode: 0440 }
         - name: key
           secret: { secretName: membership-key, defaultMode: 0440 }
         - name: run

@@ -35,7 +35,11 @@ public record ConfigurationError(string File, int Line, int Column, string Path,
 
 /// <summary>A setting that is valid, but may not have the intended effect.</summary>
 public sealed record ConfigurationWarning(WarningKind Kind, string File, int Line, int Column, string Path, string Text)
-    : ConfigurationError(File, Line, Column, Path, Text);
+    : ConfigurationError(File, Line, Column, Path, Text)
+{
+    /// <summary>The path of the secret file whose absence causes the warning, or null.</summary>
+    public string? MissingSecret { get; init; }
+}
 
 /// <summary>Collects the errors and warnings of one file. Errors are returned in file order.</summary>
 public sealed class ConfigurationErrorList(string file)
@@ -99,6 +103,6 @@ public sealed class ConfigurationErrorList(string file)
     }
 
     /// <summary>Adds a warning at a source location.</summary>
-    public void AddWarning(WarningKind kind, YamlNode at, string path, string text) =>
-        _warnings.Add(new ConfigurationWarning(kind, File, at.Line, at.Column, path, text));
+    public void AddWarning(WarningKind kind, YamlNode at, string path, string text, string? missingSecret = null) =>
+        _warnings.Add(new ConfigurationWarning(kind, File, at.Line, at.Column, path, text) { MissingSecret = missingSecret });
 }

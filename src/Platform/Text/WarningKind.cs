@@ -61,6 +61,10 @@ public sealed record WarningKind(string Name, Harm Harm, string Meaning)
     public static readonly WarningKind ResourceUnsafe = Define(ProblemKind.ResourceUnsafe,
         "A resource has [settings that can destroy a file system](mounts.md#refused-settings).");
 
+    public static readonly WarningKind ExposedSecret = Define("exposed-secret",
+        Harm.Leak.RefusedWith("a secret in mount `options`, or in a container's `arguments` other than a variable"),
+        "Other users can read a secret on the command line of `mount` or of a container's runtime.");
+
     public static readonly WarningKind TwoNode = Define("two-node", Harm.TwoOwners.ChosenBy("`quorum.mode: two-node`"),
         "Both nodes of a pair keep quorum in a partition. Without `wait_for_all`, so does a node that starts alone.");
 

@@ -133,7 +133,8 @@ public static class ConfigurationCheck
                 warnings.Add(new ConfigurationWarning(
                     WarningKind.MissingOnHost, file, 0, 0, "",
                     $"the fence device's secret file does not exist on this host, so this node cannot use the device. "
-                    + $"Copy the file from another node, or create it: (umask 077; cat > {file})"));
+                    + $"Copy the file from another node, or create it: (umask 077; cat > {file})")
+                { MissingSecret = file });
             }
             catch (Exception failed) when (failed is IOException or UnauthorizedAccessException)
             {

@@ -20,7 +20,8 @@ internal static class SecretFileReview
             errors.AddWarning(
                 kind, at, path,
                 $"does not exist on this host, so {consequence}. "
-                + $"Copy the file from another node, or create it: (umask 077; cat > {Printable.Escape(file, 200)})");
+                + $"Copy the file from another node, or create it: (umask 077; cat > {Printable.Escape(file, 200)})",
+                missingSecret: file);
         }
         catch (Exception failed) when (failed is IOException or UnauthorizedAccessException)
         {

@@ -11,6 +11,9 @@ internal static class HazardReview
     public static async Task<ConfigurationResult> ReviewAsync(ConfigurationResult result, string file, string ocfRoot)
     {
         if (result.Configuration is not { } configuration) return result;
+        var exposed = ExposedSecrets.List(configuration.Resources).Distinct()
+            .Select(text => new ConfigurationWarning(WarningKind.ExposedSecret, file, 0, 0, "", text));
+        result = result with { Warnings = [.. result.Warnings, .. exposed] };
         var hazards = SharedDiskHazards.Find(configuration.Resources, configuration.Nodes.Count)
             .Concat(await HostHazards.FindAsync([.. HostHazards.ListCandidates(configuration.Resources)], ocfRoot))
             .ToLookup(static hazard => hazard.Resource);

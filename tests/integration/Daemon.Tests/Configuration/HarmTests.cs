@@ -36,6 +36,7 @@ public sealed class HarmTests : IDisposable
         ["router-mismatch"] = (3, "", $"resources: [{Address}, vrrp: {{ id: 1, version: 3, interval: 100ms }} }}]"),
         ["fence-shared"] = (3, ", fence: [{ agent: fence_ipmilan, ip: 10.0.1.# }, { agent: fence_ipmilan, ip: 10.0.1.99 }]", ""),
         ["fence-unsafe"] = (3, ", fence: [{ agent: fence_apc, ip: 10.0.1.1, plug: # }, { agent: fence_apc, ip: 10.0.1.2, plug: # }]", ""),
+        ["exposed-secret"] = (3, "", "resources: [{ name: r, type: mount, device: 'nas:/files', at: /srv, options: [password=x] }]"),
         ["resource-unsafe"] = (3, "", "resources: [{ name: r, type: script, script: /etc/ha.d/resource.d/drbddisk }]"),
     };
 

@@ -63,11 +63,11 @@ internal sealed class BundleReview(DaemonContext node, ManagedDirectory director
     public async Task<IEnumerable<string>> ListAddedWarningsAsync(
         ReviewResult.Accepted accepted, byte[] previous, IEnumerable<string> secrets)
     {
-        var arriving = secrets.Select(name => Path.Join(directory.Location, name)).Where(static path => !File.Exists(path)).ToList();
+        var arriving = secrets.Select(name => Path.Join(directory.Location, name)).ToList();
         return
             from warning in await AddedWarnings.ListAsync(previous, new ConfigurationResult(accepted.File, [], accepted.Warnings))
             where !accepted.Changes.Caution.Contains(warning.Text, StringComparison.Ordinal)
-                && !arriving.Exists(path => warning.Text.Contains($"> {path})", StringComparison.Ordinal))
+                && !arriving.Contains(warning.MissingSecret)
             select warning.ToString();
     }
 

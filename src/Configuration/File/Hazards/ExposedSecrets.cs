@@ -2,10 +2,10 @@ using Membership.Failover;
 using Membership.ResourceTypes;
 using Membership.Settings;
 
-namespace Membership.Daemon.Configuration.Review;
+namespace Membership.Configuration;
 
 /// <summary>Finds the secrets that only a command line could carry to <c>mount</c> or to a container's runtime.</summary>
-internal static class ExposedSecrets
+public static class ExposedSecrets
 {
     /// <summary>Returns a message for each such option. It names the resource and the option, but not the value.</summary>
     public static IEnumerable<string> List(IEnumerable<ResourceSpec> resources) => resources.SelectMany(static spec =>
