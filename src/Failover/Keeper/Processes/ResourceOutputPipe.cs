@@ -34,12 +34,12 @@ internal sealed unsafe class ResourceOutputPipe : IDisposable
     /// <summary>The path at which the resource's processes open the pipe.</summary>
     public string Path { get; }
 
-    /// <summary>A suffix for error messages that quotes the last line of output so far. Empty if there was no output.</summary>
+    /// <summary>A suffix for error messages that quotes the last line of output, finished or not. Empty if there was no output.</summary>
     public string LastOutputSuffix
     {
         get
         {
-            Drain();
+            Flush();
             return LastLine is { Length: > 0 } line ? $"; last output: {ConfidentialText.Mark(line)}" : "";
         }
     }
