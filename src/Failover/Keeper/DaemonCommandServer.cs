@@ -128,6 +128,7 @@ internal sealed class DaemonCommandServer(
             else if (command is KeeperCommand.CheckReadiness) await readiness.CheckAddedTargetsAsync();
             else if (command is KeeperCommand.TryChecks checks) trials.HandleAsync(checks, events).LogOnFailure("trying health checks");
             else if (command is KeeperCommand.TryMountPoints mounts) trials.HandleAsync(mounts, events).LogOnFailure("trying mount points");
+            else if (command is KeeperCommand.TryImages images) trials.HandleAsync(images, events).LogOnFailure("trying images");
             else resources.HandleCommands([command], events);
         }
     }

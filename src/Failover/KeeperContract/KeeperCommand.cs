@@ -24,6 +24,7 @@ namespace Membership.KeeperContract;
 [JsonDerivedType(typeof(CheckReadiness), "check-readiness")]
 [JsonDerivedType(typeof(TryChecks), "try-checks")]
 [JsonDerivedType(typeof(TryMountPoints), "try-mount-points")]
+[JsonDerivedType(typeof(TryImages), "try-images")]
 [JsonDerivedType(typeof(Ping), "ping")]
 [JsonDerivedType(typeof(Announce), "announce")]
 [JsonDerivedType(typeof(Probe), "probe")]
@@ -243,6 +244,9 @@ public abstract partial record KeeperCommand
 
     /// <summary>Finds the mount points that a start would refuse. Otherwise like <see cref="TryChecks"/>.</summary>
     public sealed record TryMountPoints(IReadOnlyList<AddScanTarget> Targets) : KeeperCommand;
+
+    /// <summary>Finds the containers that leave a volume of their image to the engine. Otherwise like <see cref="TryChecks"/>.</summary>
+    public sealed record TryImages(IReadOnlyList<AddScanTarget> Targets, int LimitMs) : KeeperCommand;
 
     /// <summary>
     /// Asks for <see cref="KeeperEvent.Pong"/>, which shows that the keeper is not frozen.

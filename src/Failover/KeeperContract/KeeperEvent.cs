@@ -134,7 +134,7 @@ public abstract partial record KeeperEvent
     /// <param name="Error">Why the stop has failed, or null.</param>
     public sealed record UnmanagedStopEnded(string Name, string? Error) : KeeperEvent;
 
-    /// <summary>The response to <see cref="KeeperCommand.TryChecks"/> and <see cref="KeeperCommand.TryMountPoints"/>.</summary>
+    /// <summary>The response to <see cref="KeeperCommand.TryChecks"/> and to the other trials.</summary>
     public sealed record Tried(IReadOnlyList<FailedTrial> Failures) : KeeperEvent;
 
     /// <summary>The response to <see cref="KeeperCommand.Ping"/>.</summary>

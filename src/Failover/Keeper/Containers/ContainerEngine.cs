@@ -64,6 +64,10 @@ internal sealed partial class ContainerEngine(
             : [];
     }
 
+    /// <summary>Returns podman's storage directory.</summary>
+    public async Task<string> FindStorageAsync(TimeSpan timeout, CancellationToken cancellationToken) =>
+        ReadJson(await RunAsync(["info", "--format", "json {{json .Store.GraphRoot}}"], timeout, cancellationToken)).ToString();
+
     /// <summary>Returns whether a cgroup is that of a podman container which a shutdown stops without waiting for the cluster.</summary>
     public static bool IsStoppedAtShutdown(string cgroup) => cgroup.Contains("/machine.slice/libpod-", StringComparison.Ordinal);
 
@@ -164,7 +168,7 @@ internal sealed partial class ContainerEngine(
         }
         catch (JsonException)
         {
-            throw new ResourceException($"{program.Name} inspect did not print valid JSON");
+            throw new ResourceException($"{program.Name} did not print valid JSON");
         }
     }
 

@@ -22,7 +22,7 @@ internal sealed class ContainerType(KeeperServices services) : IResourceType
         var settings = ContainerSettings.Parse(run.Record.Settings);
         return settings.IsNspawn
             ? new NspawnContainer(settings, run, services.Children)
-            : new EngineContainer(settings, run, services.Directory, services.Children, GetImage(settings));
+            : new EngineContainer(settings, run, services.Directory, services.Children, _engines[settings.Runtime]);
     }
 
     public async Task<IReadOnlyDictionary<string, ScannedState>> ScanAsync(IReadOnlyList<KeeperCommand.AddScanTarget> targets)

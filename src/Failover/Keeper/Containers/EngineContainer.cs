@@ -31,7 +31,7 @@ internal sealed class EngineContainer
     private readonly string _recordPath;
     private readonly string _durableDirectory;
     private readonly ChildProcesses _children;
-    private readonly ImageProbe _image;
+    private readonly EngineQueries _queries;
     private readonly ControlGroup? _clientGroup;
     private readonly ContainerProcesses _processes;
     private readonly TaskCompletionSource<string> _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -46,9 +46,9 @@ internal sealed class EngineContainer
 
     /// <param name="directory">The keeper's runtime directory.</param>
     /// <exception cref="ResourceException">The previous keeper's record cannot be read.</exception>
-    public EngineContainer(ContainerSettings settings, RunContext run, string directory, ChildProcesses children, ImageProbe image)
+    public EngineContainer(ContainerSettings settings, RunContext run, string directory, ChildProcesses children, EngineQueries queries)
     {
-        (_settings, _run, _durableDirectory, _children, _image) = (settings, run, DurableLocation.Find(directory), children, image);
+        (_settings, _run, _durableDirectory, _children, _queries) = (settings, run, DurableLocation.Find(directory), children, queries);
         // The directory may survive a reboot, after which start numbers may repeat.
         _recordPath = Path.Combine(directory, $"container.{run.Record.StartNumber}.{RunFile.CurrentBootId}.json");
         (_name, _clientGroup) = (ContainerSettings.GetContainerName(run.Record.Name), ControlGroup.Find(run.Record.Group));
@@ -66,7 +66,7 @@ internal sealed class EngineContainer
     /// <summary>The client that was attached when the start completed. It shows the next keeper that the start did complete.</summary>
     public ProcessKey? MainProcess { get; private set; }
 
-    public bool HasPrerequisites => _settings.GetProgram().IsInstalled && !_image.IsMissing && _settings.FindMissingVolume() is null;
+    public bool HasPrerequisites => _settings.GetProgram().IsInstalled && !Image.IsMissing && _settings.FindMissingVolume() is null;
 
     private TimeSpan QueryTimeout => TimeSpan.FromMilliseconds(_settings.CheckTimeoutMs);
 
@@ -78,6 +78,8 @@ internal sealed class EngineContainer
     private ServiceOutput Output => _output ??= new ServiceOutput(_run.OpenOutput());
 
     private ContainerEngine Engine => new(_settings.GetProgram(), Output.QueryPipe, _children, _run.MarkerVariable, _clientGroup);
+
+    private ImageProbe Image => _queries.GetImage(_settings.Image);
 
     private ImageVolumes Volumes => new(_settings, _name, _durableDirectory);
 
@@ -216,6 +218,7 @@ internal sealed class EngineContainer
     /// <summary>A creation that pulls the image may bring other volumes. It is then repeated before the container has any data.</summary>
     private async Task<string> CreateWithVolumesAsync(CancellationToken cancellationToken)
     {
+        if (_queries.Database is { } database) await database.RestrictAsync(Engine, QueryTimeout, cancellationToken);
         var declared = await Engine.FindDeclaredVolumesAsync(_settings.Image, StartTimeout, cancellationToken);
         var mounts = Volumes.ListMounts(declared ?? []);
         var id = await CreateAsync(mounts, cancellationToken);
@@ -238,7 +241,7 @@ internal sealed class EngineContainer
         }
         catch (ResourceException)
         {
-            if (!await _image.RefreshAsync().WaitAsync(cancellationToken)) throw;
+            if (!await Image.RefreshAsync().WaitAsync(cancellationToken)) throw;
             throw new ResourceException(
                 $"the image {_settings.Image} is missing on this node. Load it with {_settings.Runtime} pull or {_settings.Runtime} load");
         }

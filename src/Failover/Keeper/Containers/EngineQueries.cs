@@ -19,6 +19,9 @@ internal sealed class EngineQueries(RuntimeProgram program, string directory, Ch
     private Task _lastImageQuery = Task.CompletedTask;
     private string? _lastScanFailure;
 
+    /// <summary>Null for docker, whose files only root can read.</summary>
+    public PodmanDatabase? Database { get; } = program.Name == "podman" ? new PodmanDatabase(log.WriteLine) : null;
+
     public ImageProbe GetImage(string image) => _images.GetOrAdd(image, name => new ImageProbe(() => QueueImageQueryAsync(name), time));
 
     /// <summary>Returns the state of containers, by resource name. Those without a definite answer are omitted.</summary>
@@ -74,7 +77,12 @@ internal sealed class EngineQueries(RuntimeProgram program, string directory, Ch
         try
         {
             using var pipe = new CommandOutputPipe(Path.Combine(directory, $"image.{program.Name}.answer"));
-            return !await CreateEngine(pipe).HasImageAsync(image, ImageQueryTimeout, CancellationToken.None);
+            var engine = CreateEngine(pipe);
+            if (!await engine.HasImageAsync(image, ImageQueryTimeout, CancellationToken.None)) return true;
+
+            // This covers the containers that run already, and spares a failover the query.
+            if (Database is not null) await Database.RestrictAsync(engine, ImageQueryTimeout, CancellationToken.None);
+            return false;
         }
         catch (ResourceException)
         {

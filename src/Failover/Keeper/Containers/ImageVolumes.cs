@@ -15,10 +15,11 @@ internal sealed class ImageVolumes(ContainerSettings settings, string container,
 {
     /// <summary>Returns SOURCE:TARGET for each of the declared paths at which the settings mount nothing.</summary>
     /// <exception cref="ResourceException">A file cannot be read.</exception>
-    public List<string> ListMounts(IEnumerable<string> declared) =>
-    [
-        .. declared.Select(Normalize).Distinct().Where(IsLeftToEngine).Order(StringComparer.Ordinal).Select(path => $"{Find(path)}:{path}"),
-    ];
+    public List<string> ListMounts(IEnumerable<string> declared) => [.. ListUncovered(declared).Select(path => $"{Find(path)}:{path}")];
+
+    /// <summary>Returns the declared paths at which the settings mount nothing.</summary>
+    public IEnumerable<string> ListUncovered(IEnumerable<string> declared) =>
+        declared.Select(Normalize).Distinct().Where(IsLeftToEngine).Order(StringComparer.Ordinal);
 
     /// <summary>Makes the next container use the volumes of this one, and returns those that are new as SOURCE:TARGET.</summary>
     /// <exception cref="ResourceException">A file cannot be read or written.</exception>

@@ -1,8 +1,10 @@
 using System.Threading.Channels;
+using Membership.Keeper.Containers;
 using Membership.Keeper.HealthChecks;
 using Membership.Keeper.Mounts;
 using Membership.Keeper.Output;
 using Membership.Keeper.Resources;
+using Membership.Keeper.Systemd;
 using Membership.KeeperContract;
 
 namespace Membership.Keeper.Readiness;
@@ -19,6 +21,9 @@ internal sealed class SettingsTrials(KeeperServices services)
     public Task HandleAsync(KeeperCommand.TryMountPoints command, ChannelWriter<KeeperEvent> events) => ReportAsync(
         command.Targets, target => Task.FromResult(MountPoint.FindError(MountSettings.Parse(target.Settings).At, services.Directory)),
         events);
+
+    public Task HandleAsync(KeeperCommand.TryImages command, ChannelWriter<KeeperEvent> events) =>
+        ReportAsync(command.Targets, target => FindUncoveredVolumeAsync(target, TimeSpan.FromMilliseconds(command.LimitMs)), events);
 
     private static async Task ReportAsync(
         IReadOnlyList<KeeperCommand.AddScanTarget> targets, Func<KeeperCommand.AddScanTarget, Task<string?>> findFailure,
@@ -41,6 +46,25 @@ internal sealed class SettingsTrials(KeeperServices services)
             {
                 return e.Message;
             }
+        }
+    }
+
+    private async Task<string?> FindUncoveredVolumeAsync(KeeperCommand.AddScanTarget target, TimeSpan limit)
+    {
+        var settings = ContainerSettings.Parse(target.Settings);
+        try
+        {
+            using var pipe = _folders.OpenForCommand($"trial-{Interlocked.Increment(ref _lastNumber)}");
+            var declared = await new ContainerEngine(settings.GetProgram(), pipe, services.Children, SystemdService.QueryMarker, null)
+                .FindDeclaredVolumesAsync(settings.Image, limit, CancellationToken.None);
+            return new ImageVolumes(settings, target.Name, services.Directory).ListUncovered(declared ?? []).FirstOrDefault() is { } path
+                ? $"its image declares the volume {path}, which would start empty on each node. Add SOURCE:{path} to volumes, with the "
+                  + $"directory or volume for that data. For scratch space, add --tmpfs={path} to arguments."
+                : null;
+        }
+        catch (ResourceException)
+        {
+            return null;   // Nothing is known about the image. The readiness check reports a missing engine.
         }
     }
 

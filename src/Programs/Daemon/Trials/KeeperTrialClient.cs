@@ -14,6 +14,8 @@ internal sealed class KeeperTrialClient(string directory, NodeConfiguration self
     /// <summary>The time that the keeper gets in addition to that of the checks.</summary>
     private static readonly TimeSpan AnswerTime = TimeSpan.FromSeconds(2);
 
+    private static readonly TimeSpan ImageTime = TimeSpan.FromSeconds(3);
+
     private const int ReasonLengthMax = 300;
 
     /// <summary>Runs the health checks of resources once, and returns those that have not passed.</summary>
@@ -36,6 +38,16 @@ internal sealed class KeeperTrialClient(string directory, NodeConfiguration self
         IReadOnlyList<ResourceSpec> mounts, ClusterConfiguration file, CancellationToken cancellationToken) =>
         mounts.Count > 0
         && await ExchangeAsync(new KeeperCommand.TryMountPoints(CreateTargets(mounts, file)), AnswerTime, cancellationToken)
+            is KeeperEvent.Tried tried
+            ? tried.Failures
+            : [];
+
+    /// <summary>Returns the containers that leave a volume of their image to the engine. Returns none if the keeper cannot tell.</summary>
+    public async Task<IReadOnlyList<FailedTrial>> TryImagesAsync(
+        IReadOnlyList<ResourceSpec> containers, ClusterConfiguration file, CancellationToken cancellationToken) =>
+        containers.Count > 0
+        && await ExchangeAsync(
+            new KeeperCommand.TryImages(CreateTargets(containers, file), (int)ImageTime.TotalMilliseconds), ImageTime, cancellationToken)
             is KeeperEvent.Tried tried
             ? tried.Failures
             : [];

@@ -9,7 +9,7 @@ using Membership.Settings;
 
 namespace Membership.Daemon.Trials;
 
-/// <summary>Tries the mount points and the health checks of a proposed configuration on this node.</summary>
+/// <summary>Tries the mount points, the images and the health checks of a proposed configuration on this node.</summary>
 /// <remarks>A check is the operator's own program, so only the staging of a bundle may call this. That needs the right to commit.</remarks>
 internal sealed class ProposalTrials(DaemonContext node, ResourceHistory resources, KeeperTrialClient keeper)
 {
@@ -21,12 +21,20 @@ internal sealed class ProposalTrials(DaemonContext node, ResourceHistory resourc
 
     private IReadOnlyList<ResourceStatus> Active => resources.Current?.State.Resources ?? [];
 
-    /// <summary>Returns why this node's keeper would refuse a new mount point, or null.</summary>
-    public async Task<string?> FindRefusalAsync(ClusterConfiguration file, CancellationToken cancellationToken) =>
-        await keeper.TryMountPointsAsync(TrialSelection.ListNewMounts(Active, file.Resources, node.LocalNodeId), file, cancellationToken)
-            is [var (name, reason), ..]
-            ? $"{name} could not start: {reason}"
-            : null;
+    /// <summary>Returns why a new mount point or a new container must be refused on this node, or null.</summary>
+    public async Task<string?> FindRefusalAsync(ClusterConfiguration file, CancellationToken cancellationToken)
+    {
+        var (active, self) = (Active, node.LocalNodeId);
+        var failures = await Task.WhenAll(
+            keeper.TryMountPointsAsync(TrialSelection.ListNewMounts(active, file.Resources, self), file, cancellationToken),
+            keeper.TryImagesAsync(TrialSelection.ListNewContainers(active, file.Resources, self), file, cancellationToken));
+        return failures switch
+        {
+            [[var mount, ..], _] => $"{mount.Name} could not start: {mount.Reason}",
+            [_, [var container, ..]] => $"{container.Name} could lose data: {container.Reason}",
+            _ => null,
+        };
+    }
 
     /// <summary>Runs the new checks of the resources that this node owns, and returns those that have not passed.</summary>
     public async Task<IReadOnlyList<FailedTrial>> TryChecksAsync(

@@ -56,6 +56,14 @@ internal static class TrialSelection
         ];
     }
 
+    /// <summary>Returns a node's proposed containers of podman and docker that the cluster does not have under their names.</summary>
+    public static List<ResourceSpec> ListNewContainers(
+        IEnumerable<ResourceStatus> active, IEnumerable<ResourceSpec> proposed, NodeId node) =>
+    [
+        .. proposed.Where(spec => spec.MayRunOn(node) && spec.FindSettings<ContainerSettings>() is { IsNspawn: false })
+            .ExceptBy(active.Select(static each => each.Spec.ConfiguredName), static spec => spec.ConfiguredName),
+    ];
+
     private static List<(ResourceSpec Spec, string At)> ListMounts(IEnumerable<ResourceSpec> resources, NodeId node) =>
     [
         .. from spec in resources

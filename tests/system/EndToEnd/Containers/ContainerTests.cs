@@ -146,13 +146,19 @@ public sealed partial class ContainerTests(ITestOutputHelper output)
             mkdir -p /srv/db/usr/bin; cd /srv/db; cp /usr/bin/busybox usr/bin/; chroot . /usr/bin/busybox --install -s /usr/bin
             tar -c . | podman import --quiet --change VOLUME=/db - localhost/db
             podman run {Run} 'echo precious >/file; echo foreign >/db/starts'
+            tar -c . | podman import --quiet - localhost/plain
             """);
 
-        await hosts.RunAsync("n1", Add);
+        // A declared volume can still come with a later image.
+        Assert.Contains("declares the volume /db", await hosts.RunAsync("n1", $"! {Add} 2>&1"), StringComparison.Ordinal);
+        await hosts.RunAsync("n1", "mbr node standby n1");
+        await hosts.RunAsync("n1", $"{Add.Replace("localhost/db", "localhost/plain", StringComparison.Ordinal)} --wait 0");
+        await hosts.RunAsync("n1", "mbr resource set db image=localhost/db --yes --wait 0 && mbr node online n1", isRepeated: true);
         await RestartAsync("Kq7Zebra Kq7Zebra");
         await hosts.RunAsync("n1", """
             podman cp $(podman ps --all --quiet --filter name=db-replaced-):/file - | grep -a precious
             if podman inspect --format '{{.Config.CreateCommand}}' db | grep Kq7; then exit 1; fi
+            if runuser -u nobody -- grep -rs Kq7Zebra /var/lib/containers /run/containers /run/libpod | grep .; then exit 1; fi
             """);
 
         // One container as an earlier release has created it, with an anonymous volume, and one of an operator.
