@@ -38,14 +38,14 @@ public sealed record DraftFile(string Location, byte[] Content)
     /// <summary>Throws if the draft was copied before a change that it would undo.</summary>
     public async Task ThrowIfOutdatedAsync(ConfigurationClient client, ManagedConfiguration state, CancellationToken cancellationToken)
     {
-        if (VersionStamp.Find(Content) is not { } stamp || stamp.Version >= state.InstalledVersion) return;
-        if (await ReadAsync(state.InstalledVersion) is { } active)
-        {
-            // A version that changes only secrets keeps the stamp, and so does one that an earlier release has committed.
-            var latest = VersionStamp.Find(active);
-            if (latest == stamp || VersionStamp.HaveSameContent(Content, active)) return;
-            if (latest is { Draft.Length: > 0 } && latest.Draft == Identify(state)) return;
-        }
+        if (VersionStamp.Find(Content) is not { } stamp || stamp.Version == state.InstalledVersion) return;
+        var active = await ReadAsync(state.InstalledVersion) ?? (state.Edited ? null : state.FileContent.ToByteArray());
+        var latest = active is null ? null : VersionStamp.Find(active);
+
+        // A restore keeps the stamp and numbers the versions from 0 again. A version that an earlier release commits keeps it too.
+        if (latest == stamp || (latest is null && stamp.Version > state.InstalledVersion)) return;
+        if (active is not null && VersionStamp.HaveSameContent(Content, active)) return;
+        if (latest is { Draft.Length: > 0 } && latest.Draft == Identify(state)) return;
 
         // An earlier version that stands unchanged in place of the node's own file is a rollback.
         if (IsOwnFile(state) && (await ReadAsync(stamp.Version))?.SequenceEqual(Content) == true) return;

@@ -5,7 +5,7 @@ using System.Text;
 namespace Membership.Settings;
 
 /// <summary>The comment line in a committed configuration file that names its version, so that a copy shows where it began.</summary>
-/// <param name="Version">The version that last changed the file.</param>
+/// <param name="Version">The version that last changed the file or a secret.</param>
 /// <param name="Draft">The result of <see cref="IdentifyDraft"/> for the stamped draft that became this version; otherwise empty.</param>
 public sealed record VersionStamp(ulong Version, string Draft)
 {

@@ -446,6 +446,11 @@ public sealed record ProblemKind(string Name, IReadOnlyList<ProblemSeverity> Lev
         + "that is too old is refused.",
         "Run `systemctl start membership-witness` on the witness host, or check the network path to it. Upgrade a refused witness.");
 
+    public static readonly ProblemKind WitnessOldKey = Define("witness-old-key", [Note],
+        Harm.TwoOwners.UnavoidableIf("the witness cannot be reached during a key rotation, and the earlier key is stolen"),
+        "An invited witness still trusts an earlier cluster key, because a rotation has not reached it.",
+        "Run `mbr key rotate` while the witness and all nodes run.");
+
     public static readonly ProblemKind DiskFull = Define("disk-full", [Warning], Harm.Outage,
         "the disk of {0} is full",
         "The file system of a node's [state directory](state-directory.md) is full, has no free inodes, or is read-only. Its "

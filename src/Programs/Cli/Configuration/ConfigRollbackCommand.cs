@@ -74,6 +74,11 @@ internal static class ConfigRollbackCommand
         var version = Choose(number, state, state.Desired?.Version ?? 0);
         var earlier = await client.ReadBundleAsync(version, includeSecrets: false, cancellationToken);
         earlier.File = ByteString.CopyFrom(WitnessKey.KeepPresent(state.File, [.. earlier.File], [.. state.FileContent]));
+        if (number is null && !options.MayOverwrite && !state.Edited
+            && VersionStamp.HaveSameContent([.. earlier.File], [.. state.FileContent]))
+            throw new CliException(
+                ErrorCatalogue.NoSuchVersion,
+                ("detail", $"version {version} has the same file, and a rollback keeps the secrets and keys. Name an earlier one"));
         if (!options.MayOverwrite)
             ConfigurationClient.ThrowIfEdited(state, path => path == state.File && DurableFile.HasContent(path, earlier.File.Span));
         var change = new ConfigurationChange(earlier.File, state.InstalledVersion);

@@ -54,6 +54,9 @@ internal sealed record ProblemFacts(
     /// <summary>Why a reload has refused the key file, or null.</summary>
     public ConfigurationError? KeyFileError { get; init; }
 
+    /// <summary>The id of the cluster key with which this node encrypts.</summary>
+    public int? ActiveKeyId { get; init; }
+
     /// <summary>True if this node has opted in to <c>mbr config apply</c>.</summary>
     public bool IsManaged => ConfigurationState.HowToApply == V1.ApplyMethod.Apply;
 

@@ -86,6 +86,7 @@ internal sealed class ProblemFactsCollector(
             MissingSecretFile = ListSecretFiles(state.Offered).FirstOrDefault(static path => !InstalledSecrets.Exists(path)),
             NextStart = NextStart?.CollectFacts(state.NextStart) ?? NextStartFacts.Healthy,
             KeyFileError = reload.KeyFileError,
+            ActiveKeyId = reload.Keys.FirstOrDefault(static key => key.Active)?.Id,
             Keeper = keeper.IsResponding is { } answers
                 ? new KeeperFacts(answers, keeper.Version)
                 {

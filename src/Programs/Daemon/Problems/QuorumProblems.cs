@@ -51,6 +51,12 @@ internal static class QuorumProblems
         if (!quorum.IsQuorate) yield return CreateNoQuorumProblem(facts, quorum);
         if (DetectPendingUpgrade(facts, quorum) is { } upgrade) yield return upgrade;
         foreach (var problem in DetectWitnessProblems(facts, quorum)) yield return problem;
+        if (facts is { ActiveKeyId: { } active, Configuration.Quorum.Witness: { Enrollment.KeyId: var trusted } witness }
+            && trusted != active)
+            yield return new Problem(
+                ProblemKind.WitnessOldKey, witness.Address, $"The witness still trusts key {trusted}, which a rotation has replaced.",
+                "Rotate the key again while the witness and all nodes run.")
+            { SuggestedCommand = "mbr key rotate" };
     }
 
     private static Problem CreateNoQuorumProblem(ProblemFacts facts, QuorumState quorum) =>

@@ -36,6 +36,23 @@ public sealed class TruthfulChangeTests : IAsyncLifetime, IAsyncDisposable
     }
 
     [Fact]
+    public async Task Copy_is_outdated_by_a_new_secret_and_by_a_stamp_from_before_a_rebuild()
+    {
+        const string Resource = "{ name: b, type: process, command: [/bin/sleep, '600'], environment: { A: '${secret_file:b.secret}' } }";
+        var (secret, first) = (Path.Combine(_cluster.Daemons.Folder, "b.secret"), _cluster.PrepareApply($"resources: [{Resource}]\n"));
+        await File.WriteAllTextAsync(secret, "old");
+        await _cluster.RunAsync(1, first, 0, "version 1 is active");
+        var copy = _cluster.Read(1) + "# edited\n";
+        await File.WriteAllTextAsync(secret, "new");
+        await _cluster.RunAsync(2, first, 0, "version 2 is active");
+        await File.WriteAllTextAsync(secret, "old");
+
+        await _cluster.RunAsync(1, _cluster.PrepareFile(copy), 75, "a copy of version 1");
+        await _cluster.RunAsync(1, _cluster.PrepareFile(copy.Replace("version 1", "version 9", StringComparison.Ordinal)), 75);
+        await _cluster.RunAsync(1, "config rollback --yes", 4, "has the same file");
+    }
+
+    [Fact]
     public async Task File_that_is_written_in_place_on_all_nodes_is_applied_once_and_not_saved_as_an_edit()
     {
         await _cluster.RunAsync(1, _cluster.PrepareApply("# one\n"));

@@ -109,6 +109,7 @@ public sealed class JoinTests(ITestOutputHelper output) : IDisposable
         _lab.Run(Witness, "systemctl stop membership-witness");
         await _lab.Mbr("n1", "key", "rotate").ExpectExitAsync(65, "key 1 may still open the witness");
         _lab.Run(Witness, "systemctl start membership-witness");
+        await _lab.WaitForOutputAsync("n1", "problem list", "witness-old-key");
         await _lab.Mbr("n1", "key", "rotate").ExpectExitAsync(0, "key 3 is active");
 
         // The nodes still have key 1, with which they try the witness before they accept this file.
@@ -116,7 +117,7 @@ public sealed class JoinTests(ITestOutputHelper output) : IDisposable
         await _lab.WaitForVotesAsync("n1", 3, 3);
         _lab.Run("n1", $"sed 's/key_id: 3/key_id: 1/' {ConfigurationFile} >/var/tmp/old.yaml");
         await _lab.Mbr("n1", "config", "apply", "/var/tmp/old.yaml", "--yes").ExpectExitAsync(65, "key_id at 3");
-        await _lab.Mbr("n1", "config", "rollback", "--yes").ExpectExitAsync(0, "nothing to apply");
+        await _lab.Mbr("n1", "config", "rollback", "--yes").ExpectExitAsync(4, "has the same file");
 
         _lab.Run("n1", "mbr resource add a process command=[/usr/bin/sleep,600] prefer=[n2,n1] --yes");
         _lab.PowerOff("n2");

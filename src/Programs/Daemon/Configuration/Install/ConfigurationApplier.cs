@@ -60,7 +60,8 @@ internal sealed class ConfigurationApplier(
             static ring => (DistributionSnapshot.Capture(ring.Node), ring.Node.Quorum), cancellationToken);
         var (number, desired) = (ChooseBaseVersion(request, state) + 1, store.LoadContent(state?.Desired.Digest));
         var previous = FindPreviousFile(desired);
-        var content = draft with { File = Stamp(draft.File, previous, new VersionStamp(number, request.DraftId)) };
+        var isSame = VersionStamp.HaveSameContent(draft.File, previous) && !draft.ListSecretsChangedFrom(desired).Any();
+        var content = draft with { File = Stamp(draft.File, isSame ? previous : null, new VersionStamp(number, request.DraftId)) };
         var bundle = new Bundle(content.Pack());
         if (bundle.Content.Length > Bundle.BytesMax)
             throw ApiErrors.InvalidArgument("CONFIGURATION_INVALID", $"the file and its secrets exceed {Units.Format(Bundle.BytesMax)}.");
@@ -133,10 +134,9 @@ internal sealed class ConfigurationApplier(
             : reload.Offered.FileContent;
 
     /// <summary>A file that was written in place without a stamp gets none, or the tool that wrote it would replace it each time.</summary>
-    private byte[] Stamp(byte[] file, byte[] previous, VersionStamp stamp) =>
-        VersionStamp.Find(file) is null && source.ReadContent()?.SequenceEqual(file) == true ? file
-        : VersionStamp.HaveSameContent(file, previous) ? previous
-        : stamp.WriteTo(file);
+    /// <param name="unchanged">The previous file if neither it nor a secret changes; otherwise null.</param>
+    private byte[] Stamp(byte[] file, byte[]? unchanged, VersionStamp stamp) =>
+        VersionStamp.Find(file) is null && source.ReadContent()?.SequenceEqual(file) == true ? file : unchanged ?? stamp.WriteTo(file);
 
     private Proto.ApplyConfigurationResponse DescribeChange(
         BundleContent content, BundleContent? desired, byte[] previous, DistributionSnapshot? state)
