@@ -67,7 +67,7 @@ internal sealed class BundleReview(DaemonContext node, ManagedDirectory director
         return
             from warning in await AddedWarnings.ListAsync(previous, new ConfigurationResult(accepted.File, [], accepted.Warnings))
             where !accepted.Changes.Caution.Contains(warning.Text, StringComparison.Ordinal)
-                && !arriving.Contains(warning.MissingSecret)
+                && !arriving.Exists(path => path == warning.MissingSecret)
             select warning.ToString();
     }
 
