@@ -69,7 +69,7 @@ public sealed class YearTests(ITestOutputHelper output)
         hosts.Run("witness", RestartOnStateOfRoot);
 
         // The witness now trusts only the new key, so a rollback keeps that one, and a file with the old one is refused.
-        hosts.Run("n1", "mbr config rollback --yes | grep 'nothing to apply'");
+        hosts.Run("n1", "! mbr config rollback --yes 2>refusal && grep 'has the same file' refusal");
         hosts.Run(
             "n1",
             "sed 's/key_id: 2/key_id: 1/' /etc/membership/membership.yaml >old.yaml && ! mbr config apply old.yaml --yes 2>refusal && "
