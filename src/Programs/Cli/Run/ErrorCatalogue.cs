@@ -442,7 +442,7 @@ internal static partial class ErrorCatalogue
 
     public static readonly ErrorEntry NoSuchVersion = new("MB1838", ExitCode.NotFound,
         "version not found: {detail}",
-        "a node lacks old versions, and those that were replaced while it was absent",
+        "a node lacks old versions and those that were replaced while it was absent, and some versions change only secrets or keys",
         "see mbr config versions, here or on another node");
 
     public static readonly ErrorEntry FileEditedByHand = new("MB1839", ExitCode.BadData,
