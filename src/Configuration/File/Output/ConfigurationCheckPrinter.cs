@@ -14,7 +14,8 @@ public sealed record ConfigurationCheckPrinter(string File, string? Node)
     /// <summary>Returns true if the file is valid.</summary>
     public async Task<bool> RunAsync(TextWriter output, TextWriter errors)
     {
-        var result = RefuseUnsafe(await ConfigurationCheck.CheckFileAsync(File, Node));
+        var result = await ConfigurationCheck.CheckFileAsync(File, Node);
+        if (!ShowsEffectiveValues) result = RefuseUnsafe(result);
         if (IsJson && !result.IsUnreadable)
             output.WriteLine(EffectiveConfiguration.FormatCheckResultJson(
                 File, result, Node ?? LocalNodeDetector.Detect(result.Configuration?.Nodes ?? [])?.Name, ShowsEffectiveValues));
