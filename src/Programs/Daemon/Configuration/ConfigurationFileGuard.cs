@@ -13,9 +13,7 @@ internal sealed class ConfigurationFileGuard(
 
     private bool _hasLoggedFailure;
 
-    // On the thread pool, so that a hung disk cannot delay the start of other modules.
-    public IEnumerable<Task> Start(CancellationToken cancellationToken) =>
-        [Task.Run(() => RunAsync(cancellationToken), CancellationToken.None)];
+    public IEnumerable<Task> Start(CancellationToken cancellationToken) => [RunAsync(cancellationToken)];
 
     public async Task CheckAsync(CancellationToken cancellationToken)
     {
@@ -28,6 +26,7 @@ internal sealed class ConfigurationFileGuard(
 
     private async Task RunAsync(CancellationToken cancellationToken)
     {
+        await Task.Yield();   // a hung disk must not delay the start of other modules
         var timer = new HousekeepingTimer(Interval, time);
         try
         {

@@ -25,15 +25,13 @@ internal sealed class ProposalTrials(DaemonContext node, ResourceHistory resourc
     public async Task<string?> FindRefusalAsync(ClusterConfiguration file, CancellationToken cancellationToken)
     {
         var (active, self) = (Active, node.LocalNodeId);
-        var failures = await Task.WhenAll(
-            keeper.TryMountPointsAsync(TrialSelection.ListNewMounts(active, file.Resources, self), file, cancellationToken),
-            keeper.TryImagesAsync(TrialSelection.ListNewContainers(active, file.Resources, self), file, cancellationToken));
-        return failures switch
-        {
-            [[var mount, ..], _] => $"{mount.Name} could not start: {mount.Reason}",
-            [_, [var container, ..]] => $"{container.Name} could lose data: {container.Reason}",
-            _ => null,
-        };
+        var (mounts, containers) = (
+            TrialSelection.ListNewMounts(active, file.Resources, self), TrialSelection.ListNewContainers(active, file.Resources, self));
+        if (await keeper.TryMountPointsAsync(mounts, file, cancellationToken) is [var mount, ..])
+            return $"{mount.Name} could not start: {mount.Reason}";
+        return await keeper.TryImagesAsync(containers, file, cancellationToken) is [var container, ..]
+            ? $"{container.Name} could lose data: {container.Reason}"
+            : null;
     }
 
     /// <summary>Runs the new checks of the resources that this node owns, and returns those that have not passed.</summary>
