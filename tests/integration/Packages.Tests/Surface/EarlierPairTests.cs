@@ -103,7 +103,9 @@ public sealed partial class EarlierPairTests
         // A rollback needs the bundle of the old version.
         var rollback = JsonElement.Parse(cluster.RunMbrOrFail("config rollback 1 --yes --json"));
         Assert.Equal(desired + 1, rollback.GetProperty("version").GetUInt64());
-        Assert.Equal(earlierFile, cluster.ReadArchivedFile("etc-n1/membership.yaml"));
+        var stampAndContent = cluster.ReadArchivedFile("etc-n1/membership.yaml").Split('\n', 2);
+        Assert.StartsWith($"# mbr: version {desired + 1} ", stampAndContent[0], StringComparison.Ordinal);
+        Assert.Equal(earlierFile, stampAndContent[1]);
     }
 
     private static List<string> ListStored(JsonElement versions) =>
