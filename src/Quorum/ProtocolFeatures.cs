@@ -26,4 +26,10 @@ public static class ProtocolFeatures
 
     /// <summary>A held resource that no probe could find again is not forgotten when it is removed.</summary>
     public const uint KeepsUnfindableResources = ProtocolVersions.V8;
+
+    /// <summary>The copy with the longest log is promoted, and a restarted one waits for a peer that <c>min_in_sync</c> needs.</summary>
+    public const uint LongestLog = ProtocolVersions.V8;
+
+    /// <summary>A move of a primary ends if it cannot be carried out.</summary>
+    public const uint FailedMovesEnd = ProtocolVersions.V8;
 }

@@ -46,6 +46,9 @@ public enum PromotionObstacle
 
     /// <inheritdoc cref="TakeoverReadiness.AwaitsSlots"/>
     AwaitsSlots,
+
+    /// <summary>The copy has restarted, and <c>min_in_sync</c> needs an absent in-sync copy, whose log may be longer.</summary>
+    AwaitsPeer,
 }
 
 /// <summary>How a copy relates to the acknowledged writes.</summary>
@@ -117,6 +120,9 @@ public sealed record CopySet(ResourceSpec Spec, IReadOnlyList<DataCopy> Copies, 
 
     /// <summary>The keeper compares a copy of another branch with the primary, and positions can justify a promotion.</summary>
     internal bool ComparesHistories => Spec.Capabilities.MarksBranch;
+
+    /// <inheritdoc cref="Quorum.ProtocolFeatures.LongestLog"/>
+    internal bool PrefersLongestLog { get; init; }
 
     /// <summary>A planned stop of the primary waits for <see cref="CopyOrder.Prepare"/>. No replicated decision reads this.</summary>
     internal bool AwaitsPreparation { get; init; }
@@ -235,7 +241,7 @@ public sealed record CopySet(ResourceSpec Spec, IReadOnlyList<DataCopy> Copies, 
         if (IsRecovering(report)) return PromotionObstacle.Recovering;
         if (!report.IsUsable) return PromotionObstacle.NotUsable;
         if (!IsCurrent) return PromotionObstacle.RecordMayBeStale;
-        return CheckLog(node, report, record);
+        return CheckLog(node, report, record) ?? (report.IsCold && NeedsAbsentPeer(record) ? PromotionObstacle.AwaitsPeer : null);
     }
 
     /// <summary>Returns why a working primary should not give way to the copy on a node now, or null.</summary>
@@ -273,6 +279,11 @@ public sealed record CopySet(ResourceSpec Spec, IReadOnlyList<DataCopy> Copies, 
         var confirmed = ListPeers(node).Select(static copy => copy.Report?.Position?.Offset ?? 0).Append(record.LogOffset).Max();
         return (report.Position?.Offset ?? 0) < confirmed ? PromotionObstacle.Behind : null;
     }
+
+    /// <summary>An earlier promotion would acknowledge nothing, and could leave the returning copy diverged.</summary>
+    private bool NeedsAbsentPeer(InSyncRecord record) =>
+        PrefersLongestLog && Copies.Any(copy => !copy.IsReachable && record.HasNode(copy.Node))
+        && Copies.Count(copy => copy.IsReachable && !Replication.Async.Contains(copy.Node)) < Replication.MinInSync;
 
     private IEnumerable<DataCopy> ListPeers(NodeId node) => Copies.Where(copy =>
         copy.Node != node && copy is { IsReachable: true, IsStarted: true, IsStopping: false } && GetSyncState(copy) == SyncState.InSync);

@@ -13,7 +13,7 @@ public enum TakeoverReadiness
     /// <summary>A replication slot that follows the primary has not reached the copy yet.</summary>
     AwaitsSlots,
 
-    /// <summary>Writes would wait for the copy's replay, or the copy does not answer.</summary>
+    /// <summary>Writes would wait for the copy's replay, or the copy does not answer or cannot write.</summary>
     Lagging,
 }
 

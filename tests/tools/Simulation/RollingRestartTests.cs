@@ -167,7 +167,7 @@ public class RollingRestartTests
     }
 
     [Fact]
-    public void Move_waits_until_a_failover_slot_has_reached_the_secondary()
+    public void Move_that_cannot_be_carried_out_does_not_happen_later()
     {
         var (world, scenario) = Boot(2);
         var (primary, secondary) = (scenario.Database.Copies[0], scenario.Database.Copies[1]);
@@ -180,7 +180,42 @@ public class RollingRestartTests
 
         secondary.Slots = primary.Slots;
         Wait(world);
+        Assert.True(primary.IsPrimary);
+
+        Move(world, 2);
+        Wait(world);
         Assert.True(secondary.IsPrimary);
+    }
+
+    [Fact]
+    public void Move_ends_when_the_promotion_fails()
+    {
+        var (world, scenario) = Boot(2);
+        var (primary, secondary) = (scenario.Database.Copies[0], scenario.Database.Copies[1]);
+        secondary.Data.DamagedAt = secondary.Data.Log.Count - 1;
+
+        Move(world, 2);
+        Wait(world);
+
+        Assert.True(scenario.IsHealthy());
+        Assert.True(primary.IsPrimary);
+        Assert.Null(GetStatus(world, Name).MovedTo);
+    }
+
+    [Fact]
+    public void Move_outlasts_a_restart_and_a_standby_of_its_target()
+    {
+        var (world, scenario) = Boot(2);
+        Move(world, 1);
+        Restart(world);
+        Wait(world);
+
+        foreach (var isStandby in (bool[])[true, false])
+        {
+            world.Hosts[0].SubmitOperatorCommand(new Operation.Standby(new NodeId(1), isStandby));
+            Wait(world);
+            Assert.Equal(!isStandby, scenario.Database.Copies[0].IsPrimary);
+        }
     }
 
     [Fact]

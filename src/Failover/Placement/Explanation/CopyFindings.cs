@@ -54,6 +54,10 @@ internal sealed class CopyFindings(InstanceEntry role, CopySet set, WaitOutlooks
             return Finding.Blocked(
                 new(ReasonCodes.CopyRecovering, "it waits until the in-sync copies have replayed their logs"),
                 WaitFor(WaitStep.Replay, null));
+        if (present.Find(copy => set.FindObstacle(copy.Node) == PromotionObstacle.AwaitsPeer) is { } waiting)
+            return Finding.Blocked(
+                new(ReasonCodes.CopyRecovering, CopySentences.Describe(waiting.Node, new(PromotionObstacle.AwaitsPeer, []))),
+                new Outlook.Needs([.. returns, new(RemedyKind.LowerMinInSync, Resource: Name)]));
         var causes = record.InSync.Select(copy => present.Exists(each => each.Node == copy.Node) && set.FindObstacle(copy.Node) is { } cause
             ? CopySentences.Describe(copy.Node, new PromotionRefusal(cause, []))
             : $"the in-sync copy is on node {copy.Node}, which is absent");

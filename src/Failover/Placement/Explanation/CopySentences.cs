@@ -19,7 +19,7 @@ internal static class CopySentences
         PromotionObstacle.NoScore => ReasonCodes.NoScore,
         PromotionObstacle.LowerScore => ReasonCodes.LowerScore,
         PromotionObstacle.FailedLately => ReasonCodes.FailedLately,
-        PromotionObstacle.Recovering => ReasonCodes.CopyRecovering,
+        PromotionObstacle.Recovering or PromotionObstacle.AwaitsPeer => ReasonCodes.CopyRecovering,
         PromotionObstacle.Behind => ReasonCodes.DataBehind,
         PromotionObstacle.Lagging or PromotionObstacle.AwaitsSlots => ReasonCodes.CopyNotReady,
         _ => throw new UnreachableException($"promotion obstacle {cause}"),
@@ -35,9 +35,10 @@ internal static class CopySentences
         PromotionObstacle.NotUsable => $"the data on node {node} is incomplete or cannot be opened",
         PromotionObstacle.Recovering =>
             $"the copy on node {node} is compared with the others when they all have replayed their logs; stop a copy to go on without it",
-        PromotionObstacle.Behind =>
-            $"the data on node {node} is behind another in-sync copy or the recorded position, as after damage or a restore",
-        PromotionObstacle.Lagging => $"the copy on node {node} is not ready, because its replay lags or it does not answer",
+        PromotionObstacle.AwaitsPeer =>
+            $"the copy on node {node} has restarted, and waits for an absent in-sync copy, which min_in_sync needs anyway",
+        PromotionObstacle.Behind => $"the data on node {node} is behind another in-sync copy or the recorded position",
+        PromotionObstacle.Lagging => $"the copy on node {node} is not ready, because its replay lags, or it cannot write or answer",
         PromotionObstacle.AwaitsSlots =>
             $"the copy on node {node} lacks a failover slot of the primary; let the slot's consumer advance, or drop the slot",
         PromotionObstacle.RecordMayBeStale =>

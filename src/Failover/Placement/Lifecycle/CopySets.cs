@@ -29,6 +29,7 @@ internal static class CopySets
                 ? [.. entry.Record.Authors.Where(node => !nodes.IsMember(node) || entry.Forgetful.Contains(node))]
                 : [],
             Heirs = entry?.Heirs ?? [],
+            PrefersLongestLog = role.Spec.Capabilities.MarksBranch && catalog.Activity.ProtocolVersion >= ProtocolFeatures.LongestLog,
             CanStoreRecord = entry is not null && quorum is not null && RecordDurability.CanStore(nodes, quorum, entry.Record.Voters),
         };
     }

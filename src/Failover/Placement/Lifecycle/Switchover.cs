@@ -1,4 +1,5 @@
 using Membership.Links;
+using Membership.Quorum;
 
 namespace Membership.Failover.Lifecycle;
 
@@ -37,6 +38,17 @@ internal static class Switchover
         && FindCopy(catalog, role, node) is { Record.Trouble: null } copy
             ? copy
             : null;
+
+    /// <summary>Ends a move that has left the primary elsewhere, so that it interrupts no writes later. A standby only defers it.</summary>
+    public static void EndFailedMove(InstanceCatalog catalog, InstanceEntry role)
+    {
+        if (role is { Spec: { IsPrimaryRole: true, Capabilities.KeepsInSyncSet: true }, Record.MovedTo: { } moved, Holder: { } holder }
+            && catalog.Activity.ProtocolVersion >= ProtocolFeatures.FailedMovesEnd
+            && holder != moved && role.Wish.Target == holder && role.Wish.DeferredTarget is null
+            && role.Wish.Obstacles.Any(each => each.Node == moved)
+            && !(role.Record.LastStop is { Reason: StopReason.Standby } stop && stop.Node == moved))
+            role.Record.MovedTo = null;
+    }
 
     private static InstanceEntry? FindCopy(InstanceCatalog catalog, InstanceEntry role, NodeId node) =>
         CopySets.ListCopies(catalog, role).FirstOrDefault(copy => copy.Spec.Only[0] == node);

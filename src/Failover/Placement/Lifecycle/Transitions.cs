@@ -67,6 +67,7 @@ internal sealed class Transitions
         {
             if (!transitions.NeedsNotifications(entry)) transitions.Step(entry);
             else if (entry.Spec.IsPrimaryRole) transitions.StepWithNotifications(entry);
+            Switchover.EndFailedMove(catalog, entry);
         }
 
         transitions.TakeOverUsersToStop();

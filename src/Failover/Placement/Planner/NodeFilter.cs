@@ -246,6 +246,21 @@ internal sealed class NodeFilter(
         int GetScore(int member) => copySet.FindCopy(members[member].Node)?.Report?.Score ?? 0;
     }
 
+    /// <summary>Drops the members whose logs are known to be shorter than another's, which would have to be rewound.</summary>
+    public void DropShorterLogs(Instance role, List<int> eligible, List<Obstacle> obstacles)
+    {
+        if (facts[role.Index] is not { CopySet: { PrefersLongestLog: true } copySet, Holder: null } own) return;
+        var longest = eligible.Max(GetEnd);
+        foreach (var member in eligible.FindAll(member => GetEnd(member) < longest && members[member].Node != own.MovedTo))
+        {
+            eligible.Remove(member);
+            var refusal = new PromotionRefusal(PromotionObstacle.Behind, []);
+            obstacles.Add(new Obstacle(members[member].Node, ObstacleKind.NotPromotable, role.Name, refusal));
+        }
+
+        ulong? GetEnd(int member) => copySet.FindCopy(members[member].Node)?.Report?.Position?.Offset;
+    }
+
     /// <summary>Keeps only the members with a readable secondary, or else the primary's, and the one that an operator chose.</summary>
     public void DropWithoutReadableCopy(Instance head, List<int> eligible, List<Obstacle> obstacles)
     {

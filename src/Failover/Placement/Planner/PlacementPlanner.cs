@@ -140,6 +140,7 @@ internal sealed class PlacementPlanner(IReadOnlyList<PlacementFacts> facts, Cand
         if (eligible.Count > 1) Filter.DropWorseConnected(group, eligible, obstacles);
         if (eligible.Count > 1) Filter.DropLessReady(head, eligible, obstacles);
         if (eligible.Count > 1) Filter.DropLowerScores(head, eligible, obstacles);
+        if (eligible.Count > 1) Filter.DropShorterLogs(head, eligible, obstacles);
         if (eligible.Count > 1) Filter.DropWithoutReadableCopy(head, eligible, obstacles);
         return CreateWish(head, group, eligible, obstacles, couldStay);
     }
