@@ -111,7 +111,7 @@ public sealed record CopyObservation(
     /// <summary>On the primary: commits do not complete, and <see cref="Detail"/> says why.</summary>
     public bool DoCommitsWait { get; init; }
 
-    /// <summary>The secondary is not known to have replayed what it received some seconds ago.</summary>
+    /// <summary>The secondary cannot write, or is not known to have replayed what it received some seconds ago.</summary>
     public bool IsLagging { get; init; }
 
     /// <summary>A planned stop of the primary should wait for <see cref="CopyAction.Prepare"/>.</summary>

@@ -36,7 +36,7 @@ public static unsafe partial class FileCalls
     private const int SetDescriptorFlags = 2;
     private const int SetPipeSize = 1031;
     private const int CloseOnExecFlag = 1;
-    private const int CurrentDirectory = -100;
+    public const int CurrentDirectory = -100;
     private const int PathBytesMax = 4096;
     private const int StatxBytes = 256;
     private const int StatxOwnerOffset = 20;

@@ -18,20 +18,23 @@ internal sealed class ArchiveBacklog(DataDirectory data, PostgresServer server, 
 
     private CancellationTokenSource _interrupt = new();
     private Task _work = Task.CompletedTask;
-    private ulong? _promotedAt;
+    private (ulong Fork, string? OldestReady)? _promotion;
 
     /// <summary>Why segments are missing from the archive, or empty.</summary>
     public string Problem { get; private set; } = "";
 
     /// <summary>The former primary may never return with the segments that it had not archived.</summary>
     /// <param name="fork">The position at which the copy's own timeline begins.</param>
-    public void OnPromoted(ulong fork) => _promotedAt = fork;
+    /// <param name="ready">The files that waited for this copy's archiver before. A crash may have interrupted the first.</param>
+    public void OnPromoted(ulong fork, List<string> ready) => _promotion = (fork, ready.Find(LogPositions.IsSegment));
 
     /// <summary>Continues the work of a primary, or of a standby that streams.</summary>
     /// <param name="isCold">The standby may not be on the current timeline yet, and would then replay a returned file.</param>
-    public void Continue(bool isPrimary, bool isCold)
+    public void Continue(PostgresPrimary? primary, bool isCold)
     {
-        if (_work.IsCompleted) _work = RunAsync(isPrimary ? FeedArchiverAsync : token => RescueAsync(isCold, token), _interrupt.Token);
+        if (!_work.IsCompleted) return;
+        var refused = primary?.Unarchived;
+        _work = RunAsync(token => primary is null ? RescueAsync(isCold, token) : FeedArchiverAsync(refused, token), _interrupt.Token);
     }
 
     /// <summary>Ends the work in progress, before the role or the data changes.</summary>
@@ -69,44 +72,57 @@ internal sealed class ArchiveBacklog(DataDirectory data, PostgresServer server, 
         }
         catch (Exception e) when (e is ResourceException or IOException or UnauthorizedAccessException)
         {
-            Problem = $"the WAL archive lacks files from before a promotion: {e.Message}";
+            Problem = $"the WAL archive lacks files: {e.Message}";
         }
 
         await Task.Delay(Interval, run.Time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    private async Task FeedArchiverAsync(CancellationToken cancellationToken)
+    /// <param name="refused">The file for which the server's archiver keeps failing, or null.</param>
+    private async Task FeedArchiverAsync(string? refused, CancellationToken cancellationToken)
     {
         var timeline = data.Timeline;
-        var inherited = archive.ListReady().FindAll(name => LogPositions.GetTimeline(name) < timeline);
-        if ((inherited.Count > 0 || _promotedAt is not null) && await archive.ReadRestoreCommandAsync(cancellationToken) is { } restore)
+        var doubtful = archive.ListReady().FindAll(name => LogPositions.GetTimeline(name) < timeline || name == refused);
+        if ((doubtful.Count > 0 || _promotion is not null) && await archive.ReadRestoreCommandAsync(cancellationToken) is { } restore)
         {
-            if (_promotedAt is { } fork) await MarkMissingAsync(restore, fork, cancellationToken);
+            if (_promotion is var (fork, oldestReady)) await MarkMissingAsync(restore, fork, oldestReady, cancellationToken);
 
-            // The other copy may have archived a file meanwhile, and many commands refuse one that exists.
-            foreach (var name in inherited)
+            // The archive may have all or a part of a file already, and many commands refuse one that exists.
+            foreach (var name in doubtful)
             {
-                if (!await archive.ContainsAsync(restore, name, cancellationToken)) break;
-                archive.MarkDone(name);
-                server.Signal(ProcessCalls.SignalHangUp);
+                if (await SettleAsync(restore, name, cancellationToken) == Archived.Nothing) break;
             }
         }
 
-        _promotedAt = null;
+        _promotion = null;
         await ArchiveKeptAsync(isPrimary: true, cancellationToken);
     }
 
     /// <summary>Marks the received segments after the last one that the archive has. Only a restore can show which that is.</summary>
-    private async Task MarkMissingAsync(string restore, ulong fork, CancellationToken cancellationToken)
+    private async Task MarkMissingAsync(string restore, ulong fork, string? oldestReady, CancellationToken cancellationToken)
     {
         if (await server.Programs.ReadSettingAsync("archive_mode", cancellationToken) == "off") return;
         var bytes = data.SegmentBytes;
         for (var end = fork - (fork % bytes); end >= bytes && data.FindSegment(end - 1) is { } name; end -= bytes)
         {
-            if (await archive.ContainsAsync(restore, name, cancellationToken)) return;
+            var found = await SettleAsync(restore, name, cancellationToken);
+            if (found == Archived.Same && string.CompareOrdinal(name, oldestReady ?? name) <= 0) return;
+            if (found != Archived.Nothing) continue;
             archive.MarkReady(name);
             server.Signal(ProcessCalls.SignalHangUp);
         }
+    }
+
+    /// <summary>Takes a file from the server's archiver if the archive has its name, and keeps it if the content differs.</summary>
+    private async Task<Archived> SettleAsync(string restore, string name, CancellationToken cancellationToken)
+    {
+        var path = data.GetPath($"pg_wal/{name}");
+        var found = data.Files.Exists(path) ? await archive.CompareAsync(restore, path, cancellationToken) : Archived.Nothing;
+        if (found == Archived.Nothing) return found;
+        if (found == Archived.Other) kept.KeepUnarchived([name]);
+        else archive.MarkDone(name);
+        server.Signal(ProcessCalls.SignalHangUp);
+        return found;
     }
 
     /// <summary>A standby has no archiver, and recycles what it has not archived as the primary.</summary>
@@ -131,26 +147,34 @@ internal sealed class ArchiveBacklog(DataDirectory data, PostgresServer server, 
         var (failure, failures) = ((string?)null, 0);
         foreach (var name in names)
         {
+            var (path, found) = (Path.Join(kept.Unarchived, name), Archived.Nothing);
             try
             {
-                if (restore is null || !await archive.ContainsAsync(restore, name, cancellationToken))
+                if (restore is not null) found = await archive.CompareAsync(restore, path, cancellationToken);
+                if (found == Archived.Other) throw new ResourceException($"its {name} has other content, so it may be damaged");
+                if (found == Archived.Nothing)
                 {
                     if (command is null && !isPrimary) throw new ResourceException("there is no archive_command");
                     kept.Return(name);
                     if (command is null) archive.MarkReady(name);   // for an archive_library
                     else await archive.StoreAsync(command, name, cancellationToken);
+                    if (command is not null && restore is not null
+                        && await archive.CompareAsync(restore, path, cancellationToken) != Archived.Same)
+                        throw new ResourceException($"restore_command does not return the {name} that archive_command has stored");
                 }
 
                 kept.Discard(name);
             }
             catch (ResourceException e)
             {
-                failure ??= $"{e.Message}; if the archive has or does not need it, delete {Path.Join(kept.Unarchived, name)}";
-                if (++failures == FailuresMax) break;
+                failure ??= found == Archived.Other
+                    ? $"{e.Message}; move that file out of the archive, and the keeper archives {path}"
+                    : $"{e.Message}; if the archive has or does not need it, delete {path}";
+                if (found != Archived.Other && ++failures == FailuresMax) break;
             }
         }
 
         if (failure is not null) throw new ResourceException(failure);
-        run.Log($"archived {names.Count} WAL files from before a promotion");
+        run.Log($"archived {names.Count} WAL files that were kept");
     }
 }

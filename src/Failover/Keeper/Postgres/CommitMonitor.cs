@@ -9,6 +9,10 @@ internal sealed class CommitMonitor(TimeSpan maxStall, Func<uint, string> nameOf
 {
     public const string MessagePrefix = "membership";
 
+    /// <summary>Writes WAL without touching a table, commits on the local disk, and returns the end of a record in that commit.</summary>
+    public const string Commit =
+        $"select 'committed', {ServerConnection.CommitLocally}, pg_logical_emit_message(true, '{MessagePrefix}', '') - '0/0'";
+
     /// <summary>A little less than the interval of the readings, so that each has a commit.</summary>
     private static readonly TimeSpan CommitInterval = TimeSpan.FromMilliseconds(900);
 
@@ -21,7 +25,6 @@ internal sealed class CommitMonitor(TimeSpan maxStall, Func<uint, string> nameOf
     private (ulong Position, long At)? _unconfirmed;
     private long? _committedAt;
     private long? _securedAt;
-    private ulong _confirmed;
 
     public bool IsCommitDue => _unconfirmed is null && (_committedAt is not { } at || time.GetElapsedTime(at) >= CommitInterval);
 
@@ -30,14 +33,6 @@ internal sealed class CommitMonitor(TimeSpan maxStall, Func<uint, string> nameOf
 
     /// <summary>Why no commit completes, or null.</summary>
     public string? Blockage { get; private set; }
-
-    /// <summary>A commit that notes in the WAL what the wait set has confirmed. A copy with that note is not rewound any further.</summary>
-    public string DueCommit => FormatCommit(_confirmed);
-
-    /// <summary>Writes WAL without touching a table, commits on the local disk, and returns the end of a record in that commit.</summary>
-    public static string FormatCommit(ulong confirmed = 0) => string.Create(
-        CultureInfo.InvariantCulture,
-        $"select 'committed', {ServerConnection.CommitLocally}, pg_logical_emit_message(true, '{MessagePrefix}', '{confirmed}') - '0/0'");
 
     public void OnCommitted(ulong position)
     {
@@ -48,8 +43,6 @@ internal sealed class CommitMonitor(TimeSpan maxStall, Func<uint, string> nameOf
     public void Observe(SenderSnapshot snapshot, CopyWaitSet waitSet)
     {
         Blockage = null;
-        if (waitSet.Copies.Count > 0 || waitSet.MayAcknowledgeAlone)
-            _confirmed = waitSet.Copies.Select(copy => snapshot.Secondaries.GetValueOrDefault(copy)).Append(snapshot.Flushed).Min();
         if (_unconfirmed is not var (position, at)) return;
         var late = waitSet.Copies.Where(copy => snapshot.Secondaries.GetValueOrDefault(copy) < position).ToList();
         if (late.Count == 0)

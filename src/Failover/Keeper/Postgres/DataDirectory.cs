@@ -45,6 +45,9 @@ internal sealed class DataDirectory(string path, OwnedFiles files, ulong stateId
     /// <summary>The major version as a number, or 0.</summary>
     public int MajorVersion => int.TryParse(Version, CultureInfo.InvariantCulture, out var version) ? version : 0;
 
+    /// <summary>The server can reserve connections for a role that is no superuser.</summary>
+    public bool ReservesConnections => MajorVersion >= 16;
+
     /// <summary>No cluster has opened the database, and a start as standby would empty its unlogged tables.</summary>
     public bool HasUnloggedTablesToLose =>
         !files.Exists(GetPath(StandbySignal)) && ReadMarker() is null

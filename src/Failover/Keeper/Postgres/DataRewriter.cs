@@ -42,6 +42,7 @@ internal sealed partial class DataRewriter(
         data.PrepareForStart(asPrimary: false);
         var marker = Marker with { Identity = CopyMarker.CreateIdentity(), IsIncomplete = true };
         data.WriteMarker(marker);
+        var modes = data.Files.MakeWritable(data.Files.List(data.Path).Select(data.GetPath));
         try
         {
             await RunWithProgressAsync(
@@ -55,6 +56,10 @@ internal sealed partial class DataRewriter(
                 return $"the rewind has failed: {e.Message}";
             data.WriteMarker(marker with { IsIncomplete = false });
             throw;
+        }
+        finally
+        {
+            data.Files.RestoreModes(modes);
         }
 
         // The rewind has brought the primary's marker, and its list of the files that it has to archive.
@@ -109,7 +114,8 @@ internal sealed partial class DataRewriter(
     {
         run.Log(activity);
         report(activity, null);
-        return server.Programs.RunAsync(program, arguments, upstream.Connection, Timeout.InfiniteTimeSpan, cancellationToken, output =>
+        var connection = server.Programs.AddSessionOptions(upstream.Connection, "");
+        return server.Programs.RunAsync(program, arguments, connection, Timeout.InfiniteTimeSpan, cancellationToken, output =>
         {
             if (Percentage().Matches(output) is [.., var last])
                 report(activity, byte.Parse(last.Groups[1].Value, CultureInfo.InvariantCulture));

@@ -17,8 +17,8 @@ internal sealed record FollowPlan(FollowStep Step, string Reason = "", ulong For
 
 /// <summary>The timeline history and WAL state of the local copy.</summary>
 /// <param name="IsOfBranch">The data belongs to the primary's branch, in which only in-sync copies were promoted.</param>
-/// <param name="WasConfirmedAfter">Returns true if a record after the position is known to have reached all in-sync copies.</param>
-internal sealed record OwnWal(WalHistory History, bool IsOfBranch, Func<ulong, bool> WasConfirmedAfter)
+/// <param name="MayHaveCommitAfter">Returns false only if the WAL after the position is known to have no commit of a client.</param>
+internal sealed record OwnWal(WalHistory History, bool IsOfBranch, Func<ulong, bool> MayHaveCommitAfter)
 {
     /// <inheritdoc cref="CopyMarker.IsPromoting"/>
     public bool IsPromoting { get; init; }
@@ -40,9 +40,12 @@ internal static class FollowRule
         var (hasLaterTimeline, hasMore) = (mine != last, mine.End > theirs.End);
         var where = $"after {LogPositions.Format(fork)} on timeline {mine.Id}";
 
-        // A primary sends only what it has flushed, so it has lost WAL if a secondary has more of its timeline.
-        var hasWriterLostWal = hasMore && (theirs.WasEndedByWriter || (theirs == primary.Last && !own.IsPromoting && !hasLaterTimeline));
-        if (hasWriterLostWal || ((hasMore || hasLaterTimeline || own.HasGap) && (!own.IsOfBranch || own.WasConfirmedAfter(fork))))
+        // A primary sends only what it has flushed, so it may have lost WAL if a secondary has more of its timeline.
+        var hasOutrunWriter = hasMore && !own.IsPromoting && !hasLaterTimeline
+            && (theirs == primary.Last || (theirs.MayEndEarly && !own.IsWriter));
+
+        var mayHaveLostCommit = (hasMore || hasLaterTimeline || own.HasGap) && (!own.IsOfBranch || MayHaveLostCommit(own, primary));
+        if (hasOutrunWriter || mayHaveLostCommit)
             return new(FollowStep.Stay, $"it may have acknowledged commits that the primary lacks, {where}", fork);
         if (own.IsPromoting) return new(FollowStep.Copy, "its promotion was interrupted");
         if (own.HasGap || (own.IsWriter && !hasLaterTimeline && mine.End < theirs.End))
@@ -51,4 +54,9 @@ internal static class FollowRule
             return new(FollowStep.Copy, $"its timeline {last.Id} is not the primary's, which a rewind would not notice");
         return hasMore || hasLaterTimeline ? new(FollowStep.Rewind, $"its WAL has forked {where}", fork) : new(FollowStep.Stream, "", fork);
     }
+
+    /// <summary>A commit that never reached the promoted copy looks exactly like one that it confirmed, and lost in a restart.</summary>
+    public static bool MayHaveLostCommit(OwnWal own, WalHistory primary) =>
+        own.History.FindCommon(primary) is (var mine, { MayEndEarly: true } theirs)
+        && own.MayHaveCommitAfter(mine == own.History.Last ? theirs.End : Math.Min(mine.End, theirs.End));
 }

@@ -7,10 +7,12 @@ using Membership.Linux;
 namespace Membership.Keeper.Postgres;
 
 /// <summary>Writes the keeper's settings to a file that <c>ALTER SYSTEM RESET ALL</c> does not touch and that no backup contains.</summary>
-internal sealed class ManagedSettings(PostgresSettings settings, DataDirectory data, PostgresServer server, ClusterParameters parameters)
+internal sealed class ManagedSettings(
+    PostgresSettings settings, DataDirectory data, PostgresServer server, ClusterParameters parameters, Func<int> countPeers)
 {
     private const string Header = "# Written by membership-keeper, which undoes any change. Edit the included file instead.";
     private const string AutoFile = "postgresql.auto.conf";
+    private const string Reserved = "reserved_connections = ";
     private const string PasswordFileName = $"{DataDirectory.UncopiedPrefix}membership.pgpass";
     private const string EarlierPasswordFile = "membership.pgpass";
 
@@ -129,11 +131,22 @@ internal sealed class ManagedSettings(PostgresSettings settings, DataDirectory d
         string[] all =
         [
             Header, string.Create(CultureInfo.InvariantCulture, $"wal_keep_size = {KeptWalMb}MB"),
-            .. SynchronizesSlots ? SlotSynchronization : [], $"include {Quote(settings.MainFile)}",
+            .. ListReservation(), .. SynchronizesSlots ? SlotSynchronization : [], $"include {Quote(settings.MainFile)}",
             $"include_if_exists {Quote(DataDirectory.ParametersFile)}", .. _awaited is null ? Receiver : [], .. lines,
+
+            // The keeper reads why a start fails. Clients get the administrator's language.
+            .. server.IsReady ? [] : (string[])["lc_messages = 'C'"],
         ];
         return SynchronizesSlots ? all.Append(FormatLine("synchronized_standby_slots", slots)) : all;
     }
+
+    /// <summary>Reserves one connection for each peer's rewind. A running server keeps its lines, or it would ask for a restart.</summary>
+    /// <remarks>Superusers use these up first, so one of their three is moved here.</remarks>
+    private IEnumerable<string> ListReservation() =>
+        server.IsRunning ? ReadLines(DataDirectory.ManagedFile).Where(static line => line.Contains(Reserved, StringComparison.Ordinal))
+        : data.ReservesConnections
+            ? [$"superuser_{Reserved}2", string.Create(CultureInfo.InvariantCulture, $"{Reserved}{countPeers() + 1}")]
+        : [];
 
     /// <summary>A parameter whose new value is refused keeps its line.</summary>
     private bool WriteParameters()

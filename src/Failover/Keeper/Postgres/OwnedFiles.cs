@@ -1,3 +1,4 @@
+using System.Security.Cryptography;
 using System.Text;
 using Membership.Linux;
 
@@ -38,6 +39,12 @@ internal sealed class OwnedFiles(string user)
         }
     });
 
+    public string Hash(string path)
+    {
+        using var file = Run(() => File.OpenRead(path));
+        return Convert.ToHexString(SHA256.HashData(file));
+    }
+
     /// <summary>Returns text in the form that <see cref="Read"/> returns and <see cref="Write"/> expects.</summary>
     public static string Encode(string text) => Encoding.Latin1.GetString(Encoding.UTF8.GetBytes(text));
 
@@ -63,7 +70,9 @@ internal sealed class OwnedFiles(string user)
         }
         catch (IOException e) when (e.HResult is NoSpace or QuotaExceeded && Exists(path))
         {
+            var modes = MakeWritable([path]);
             using var file = Run(() => File.OpenHandle(path, access: FileAccess.Write, share: FileShare.ReadWrite));
+            RestoreModes(modes);
             var length = (int)RandomAccess.GetLength(file);
 
             // Only this step can need more room, and it leaves the meaning as it is.
@@ -74,6 +83,21 @@ internal sealed class OwnedFiles(string user)
             return true;
         }
     }
+
+    /// <summary>Lets the account write those of its own files that are read-only. Returns their modes.</summary>
+    public Dictionary<string, UnixFileMode> MakeWritable(IEnumerable<string> paths) => Run(() =>
+    {
+        var modes = paths.Where(path => new FileInfo(path) is { Exists: true, LinkTarget: null } file
+            && !file.UnixFileMode.HasFlag(UnixFileMode.UserWrite) && FileStatus.Read(path)?.Owner == Account.Id)
+            .ToDictionary(static path => path, File.GetUnixFileMode);
+        foreach (var (path, mode) in modes) File.SetUnixFileMode(path, mode | UnixFileMode.UserWrite);
+        return modes;
+    });
+
+    public void RestoreModes(Dictionary<string, UnixFileMode> modes) => Run(() =>
+    {
+        foreach (var (path, mode) in modes.Where(static each => File.Exists(each.Key))) File.SetUnixFileMode(path, mode);
+    });
 
     /// <summary>Returns the names in a directory, or none if it does not exist.</summary>
     public string[] List(string directory) => Run(() => Directory.Exists(directory)

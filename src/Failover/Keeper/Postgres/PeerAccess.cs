@@ -10,7 +10,8 @@ namespace Membership.Keeper.Postgres;
 /// Keeps the other copies able to connect to an open primary: their database role, their lines in <c>pg_hba.conf</c> and their slots.
 /// </summary>
 [SuppressMessage("Design", "CA1001", Justification = "The cancellation token source has no timer.")]
-internal sealed class PeerAccess(PostgresSettings settings, OwnedFiles files, PostgresServer server, Action<string> log, TimeProvider time)
+internal sealed class PeerAccess(
+    PostgresSettings settings, DataDirectory data, PostgresServer server, Action<string> log, TimeProvider time)
 {
     private const string BlockStart = "# Begin of the lines that membership-keeper maintains.";
     private const string BlockEnd = "# End of the lines that membership-keeper maintains.";
@@ -110,6 +111,7 @@ internal sealed class PeerAccess(PostgresSettings settings, OwnedFiles files, Po
             "set local synchronous_commit = local",   // prints nothing, so that an error is the first line
             $"{(hasRole ? "alter" : "create")} role {role} login replication password '{verifier}'",
             $"grant execute on function {string.Join(", ", RewindFunctions)} to {role}", $"grant connect on database postgres to {role}",
+            .. data.ReservesConnections ? [$"grant pg_use_reserved_connections to {role}"] : (string[])[],
         ];
         await server.Connection.QueryAsync([string.Join(@" \; ", transaction)], cancellationToken);
         _granted = (password, verifier);
@@ -161,11 +163,11 @@ internal sealed class PeerAccess(PostgresSettings settings, OwnedFiles files, Po
                 CultureInfo.InvariantCulture,
                 $"{connectionType} replication,postgres \"{settings.ReplicationUser}\" {address.Split('%')[0]}/{bits} scram-sha-256");
         // An editor or cp may have emptied the file for a moment.
-        if (files.Read(path) is not [_, ..] text) return;
+        if (data.Files.Read(path) is not [_, ..] text) return;
         var lines = text.Split('\n').ToList();
         if ((lines.IndexOf(BlockStart), lines.IndexOf(BlockEnd)) is ( >= 0 and var start, var end) && end > start)
             lines.RemoveRange(start, end - start + 1);
-        var isChanged = files.Write(path, string.Join('\n', [BlockStart, .. rules, BlockEnd, .. lines]));
+        var isChanged = data.Files.Write(path, string.Join('\n', [BlockStart, .. rules, BlockEnd, .. lines]));
 
         // The previous keeper may have died between writing and reloading.
         if (isChanged || !_hasReloaded) server.Signal(ProcessCalls.SignalHangUp);

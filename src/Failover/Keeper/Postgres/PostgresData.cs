@@ -36,7 +36,7 @@ internal sealed class PostgresData : IReplicatedData
         _programs = new PostgresPrograms(_settings, _data, run, services.Children);
         _server = new PostgresServer(_settings, _data, _programs, run, services.Children, onStopped: () => _watchers = null);
         _parameters = new ClusterParameters(_programs, run.Log, run.Time);
-        _managed = new ManagedSettings(_settings, _data, _server, _parameters);
+        _managed = new ManagedSettings(_settings, _data, _server, _parameters, () => ListPeers().Count);
         _archive = new WalArchive(_data, _programs);
         _kept = new KeptWal(run.Record.Name, _data, _archive, run.Log, run.Time);
         _backlog = new ArchiveBacklog(_data, _server, _archive, _kept, run);
@@ -119,6 +119,7 @@ internal sealed class PostgresData : IReplicatedData
         var replay = CreateFinisher(wait =>
             report(AddState(Observer.Describe(CopyState.Idle, $"being promoted: {wait}") with { IsUsable = true })));
         var promoter = new PostgresPromoter(_data, _server, _managed, _archive, replay, () => IsCold, _run.Log);
+        var ready = _archive.ListReady();
         if (_state is Unopened)
         {
             _state = new Standby();
@@ -126,7 +127,7 @@ internal sealed class PostgresData : IReplicatedData
         }
         else if (await promoter.PromoteAsync(marker, _state is Standby { IsClaimed: true }, cancellationToken) is { } fork)
         {
-            _backlog.OnPromoted(fork);
+            _backlog.OnPromoted(fork, ready);
         }
 
         Observer.OnPromoted();
@@ -251,7 +252,7 @@ internal sealed class PostgresData : IReplicatedData
         if (observation is { Activity: CopyState.Primary or CopyState.Following, DoCommitsWait: false })
         {
             if (_state is Primary || !IsCold) await Watchers.Audit.RunIfDueAsync(cancellationToken);
-            _backlog.Continue(_state is Primary, IsCold);
+            _backlog.Continue((_state as Primary)?.Work, IsCold);
         }
 
         if (_state is not Primary { Work.Checkpoint: var checkpoint }) _managed.Repair();
@@ -275,6 +276,8 @@ internal sealed class PostgresData : IReplicatedData
     private CopyObservation AddProblems(CopyObservation observation)
     {
         if (_parameters.Values is { Count: > 0 } && !_server.ReadsManagedFile) observation = observation with { IsRestartPending = true };
+        if (_state is not Primary && (Watchers.Audit.PreventsPromotion || _managed.Problem.Length > 0))
+            observation = observation with { IsLagging = true };
         var problem = Array.Find(
             [_parameters.Problem, Watchers.Audit.Problem, _managed.Problem, _kept.LostSlots, _backlog.Problem, _server.Log.Problem],
             static each => each is [_, ..]);
@@ -320,12 +323,14 @@ internal sealed class PostgresData : IReplicatedData
     private ReplayFinisher CreateFinisher(Action<string> report) =>
         new(_settings, new WalTail(_data), _server, _managed, _starter, _recovery, report, _run.Time);
 
+    private List<ClusterNodeState> ListPeers() => CopyRegistry.ListPeers(_services.Node.Cluster, _run.Record.Name);
+
     private PostgresPrimary BecomePrimary()
     {
         if (_state is Primary { Work: var known }) return known;
         var work = new PostgresPrimary(
-            _settings, _server, _managed, new PeerAccess(_settings, _data.Files, _server, _run.Log, _run.Time),
-            () => CopyRegistry.ListPeers(_services.Node.Cluster, _run.Record.Name), () => _services.Lease.Read().HasLease, _run);
+            _settings, _server, _managed, new PeerAccess(_settings, _data, _server, _run.Log, _run.Time),
+            ListPeers, () => _services.Lease.Read().HasLease, _run);
         _state = new Primary(work);
         return work;
     }

@@ -18,7 +18,7 @@ internal sealed class PostgresFollower(
         var marker = data.ReadMarker();
         var isOfBranch = marker?.Branch == branch;
         var plan = marker is { IsIncomplete: true } ? new FollowPlan(FollowStep.Copy, "a rewind was interrupted")
-            : (marker?.Node ?? self) != self ? new FollowPlan(FollowStep.Copy, "the data was copied from another node")
+            : (marker?.Node ?? self) != self ? PlanReplacement("the data was copied from another node", cancellationToken)
             : await CompareAsync(marker is { IsPromoting: true }, isOfBranch, cancellationToken);
         if (isOfBranch || plan.Step == FollowStep.Stay) return plan;
 
@@ -39,7 +39,7 @@ internal sealed class PostgresFollower(
         if (action == CopyAction.Resume) throw new ResourceException($"cannot stream from the primary: {evidence}");
         if (plan.Step == FollowStep.Rewind)
         {
-            var isEndRecorded = server.IsReady || (await recovery.ReadPositionsAsync(cancellationToken)).RecordedEnd > plan.Fork;
+            var isEndRecorded = server.IsReady || await recovery.ReadRecordedEndAsync(cancellationToken) > plan.Fork;
             evidence = await rewriter.RewindAsync(plan.Fork, _standby?.Received ?? 0, isEndRecorded, isAsync, cancellationToken);
             if (evidence is null) return;
         }
@@ -49,8 +49,8 @@ internal sealed class PostgresFollower(
 
     private async Task<FollowPlan> CompareAsync(bool isPromoting, bool isOfBranch, CancellationToken cancellationToken)
     {
-        var history = data.ReadHistory(Math.Max(data.Timeline, data.WrittenTimeline));
-        var own = new OwnWal(history, isOfBranch, static _ => false) { IsPromoting = isPromoting };
+        var own = ReadOwnWal(cancellationToken) with { IsOfBranch = isOfBranch, IsPromoting = isPromoting };
+        var history = own.History;
         if (history.FindCommon(upstream.History) is not var (mine, theirs)) return Decide(0);
         if (!isPromoting && !server.IsRunning) throw new ResourceException($"PostgreSQL does not start{server.Log.ErrorSuffix}");
         if (!isPromoting && isOfBranch && mine == history.Last && theirs == upstream.History.Last)
@@ -66,11 +66,8 @@ internal sealed class PostgresFollower(
             return Decide(received);
         }
 
-        var redo = (await recovery.ReadPositionsAsync(cancellationToken)).Redo;
-        own = own with { WasConfirmedAfter = fork => WasConfirmedAfter(fork, redo, cancellationToken) };
         if (isPromoting) return Decide(await recovery.FindEndAsync(cancellationToken) ?? 0);
-        if (await replay.WaitUntilReadyAsync(cancellationToken) is { } failure)
-            return own.WasConfirmedAfter(theirs.End) ? Decide(ulong.MaxValue) : new(FollowStep.Copy, failure);
+        if (await replay.WaitUntilReadyAsync(cancellationToken) is { } failure) return PlanReplacement(failure, cancellationToken);
 
         // A standby that is known to end before the fork keeps serving its readers. pg_rewind would overlook WAL that is not replayed.
         _standby = server.IsReady ? await replay.ReadAsync(cancellationToken) : null;
@@ -82,8 +79,17 @@ internal sealed class PostgresFollower(
         FollowPlan Decide(ulong end) => FollowRule.Decide(own with { History = history.EndingAt(end) }, upstream.History);
     }
 
-    private bool WasConfirmedAfter(ulong fork, ulong redo, CancellationToken cancellationToken) => !_tail.HasReplayedAll(
-        fork, WalScan.Run(data, data.FindSegment(fork) is null ? redo : fork, cancellationToken).Confirmed);
+    /// <summary>Data that cannot be replayed here may still have the only record of a commit.</summary>
+    private FollowPlan PlanReplacement(string reason, CancellationToken cancellationToken) =>
+        FollowRule.MayHaveLostCommit(ReadOwnWal(cancellationToken), upstream.History)
+            ? new(FollowStep.Stay, $"{reason}, but it may have acknowledged commits that the primary lacks")
+            : new(FollowStep.Copy, reason);
+
+    /// <summary>WAL that is missing, or lies beyond a damaged record, may have a commit too.</summary>
+    private OwnWal ReadOwnWal(CancellationToken cancellationToken) => new(
+        data.ReadHistory(Math.Max(data.Timeline, data.WrittenTimeline)), IsOfBranch: true,
+        fork => data.Timeline == 0
+            || (WalScan.Run(data, fork, cancellationToken) is var (end, hasCommit) && (hasCommit || _tail.HasRecordsAfter(end))));
 
     private async Task<string?> StreamAsync(ulong fork, CancellationToken cancellationToken)
     {

@@ -24,6 +24,9 @@ internal sealed class PostgresPrimary(
     /// <inheritdoc cref="SenderSnapshot.Senders"/>
     public IReadOnlyList<int> OwnSenders => _last?.Senders ?? [];
 
+    /// <inheritdoc cref="SenderSnapshot.Unarchived"/>
+    public string? Unarchived => _last?.Unarchived;
+
     /// <summary>A position that every in-sync copy has; 0 if none is known yet.</summary>
     public ulong Secured => _commits.Secured;
 
@@ -42,7 +45,8 @@ internal sealed class PostgresPrimary(
 
             _commits.Observe(snapshot, waitSet);
             await access.MaintainAsync(getPeers(), cancellationToken);
-            if (_commits.IsCommitDue && await server.Connection.QueryAsync([_commits.DueCommit], cancellationToken) is [[_, _, var end]])
+            if (_commits.IsCommitDue
+                && await server.Connection.QueryAsync([CommitMonitor.Commit], cancellationToken) is [[_, _, var end]])
                 _commits.OnCommitted(LogPositions.Parse(end));
         }
 
@@ -151,7 +155,7 @@ internal sealed class PostgresPrimary(
         managed.SetWaitSet(waitSet);
 
         // A sender releases the commits that are waiting only when its secondary reports progress.
-        string[] statements = ["select 'names', current_setting('synchronous_standby_names')", CommitMonitor.FormatCommit()];
+        string[] statements = ["select 'names', current_setting('synchronous_standby_names')", CommitMonitor.Commit];
         for (var began = run.Time.GetTimestamp(); run.Time.GetElapsedTime(began) < ReloadTimeout;)
         {
             var rows = await server.Connection.QueryAsync(statements, cancellationToken);

@@ -138,6 +138,16 @@ internal sealed class PostgresPrograms(PostgresSettings settings, DataDirectory 
         return [.. output.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(static line => line.Split('|'))];
     }
 
+    /// <summary>Returns libpq variables for a session that none of the administrator's defaults and timeouts affects.</summary>
+    public Dictionary<string, string> AddSessionOptions(Dictionary<string, string> connection, string options) => new(connection)
+    {
+        ["PGDATABASE"] = "postgres",
+        ["PGOPTIONS"] = "-c client_min_messages=error -c statement_timeout=0 -c lock_timeout=0 -c idle_session_timeout=0 "
+            + $"-c idle_in_transaction_session_timeout=0 {(data.MajorVersion >= 17 ? "-c transaction_timeout=0 " : "")}"
+            + @"-c search_path=pg_catalog -c default_transaction_isolation=read\ committed -c default_transaction_read_only=off "
+            + $"{options} {connection.GetValueOrDefault("PGOPTIONS")}",
+    };
+
     /// <summary>Returns the path of a program: in the configured directory, or in Debian's for the version of the data.</summary>
     /// <exception cref="ResourceException">The program is not installed.</exception>
     public string Find(string program)
@@ -166,14 +176,6 @@ internal sealed class PostgresPrograms(PostgresSettings settings, DataDirectory 
             Command = _account.Wrap(["/bin/sh", "-c", $"eval \"$MEMBERSHIP_EXPORTS\"; unset MEMBERSHIP_EXPORTS; {script}", .. arguments]),
         };
     }
-
-    private static Dictionary<string, string> AddSessionOptions(Dictionary<string, string> connection, string options) => new(connection)
-    {
-        ["PGDATABASE"] = "postgres",
-        ["PGOPTIONS"] = "-c client_min_messages=error -c statement_timeout=0 -c search_path=pg_catalog -c idle_session_timeout=0 "
-            + @"-c default_transaction_isolation=read\ committed -c default_transaction_read_only=off "
-            + $"{options} {connection.GetValueOrDefault("PGOPTIONS")}",
-    };
 
     private static bool IsVersion(string? text) => text is { Length: 1 or 2 or 3 } && text.All(char.IsAsciiDigit);
 }

@@ -77,7 +77,7 @@ internal sealed class PostgresPromoter(
         // The new history file begins with the text of the last one, so it has the note before anybody can read it.
         var parent = data.GetHistoryPath(data.Timeline);
         var text = data.Files.Read(parent);
-        var noted = $"{text}{WalHistory.CreateNote(isWriter: data.WrittenTimeline == data.Timeline)}\n";
+        var noted = $"{text}{WalHistory.CreateNote()}\n";
         if (isCold()) data.Files.Write(parent, noted);
         data.Files.Run(() => File.WriteAllBytes(data.GetPath(PromoteSignal), []));
         server.Signal(ProcessCalls.SignalUser1);

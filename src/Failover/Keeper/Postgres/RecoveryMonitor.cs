@@ -53,12 +53,9 @@ internal sealed class RecoveryMonitor(DataDirectory data, PostgresPrograms progr
         return _scanned.End;
     }
 
-    /// <summary>Returns the last checkpoint's start, and the position that <c>pg_rewind</c> would take for the end of the WAL.</summary>
-    public async Task<(ulong Redo, ulong RecordedEnd)> ReadPositionsAsync(CancellationToken cancellationToken)
-    {
-        var control = await programs.ReadControlFileAsync(cancellationToken);
-        return (Read(control, Redo), Read(control, MinimumEnd));
-    }
+    /// <summary>Returns the position that <c>pg_rewind</c> would take for the end of the WAL.</summary>
+    public async Task<ulong> ReadRecordedEndAsync(CancellationToken cancellationToken) =>
+        Read(await programs.ReadControlFileAsync(cancellationToken), MinimumEnd);
 
     private static ulong Read(Dictionary<string, string> control, string label) =>
         LogPositions.ParseLsn(control.GetValueOrDefault(label, ""));

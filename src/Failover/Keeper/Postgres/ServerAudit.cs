@@ -43,6 +43,9 @@ internal sealed class ServerAudit(
     /// <summary>The first finding, or empty.</summary>
     public string Problem { get; private set; } = "";
 
+    /// <summary>The finding would make a promotion fail, or keep the other copies from following.</summary>
+    public bool PreventsPromotion { get; private set; }
+
     public async Task RunIfDueAsync(CancellationToken cancellationToken)
     {
         if (_auditedAt is { } at && time.GetElapsedTime(at) < Interval) return;
@@ -58,13 +61,15 @@ internal sealed class ServerAudit(
                 if (_loginError is not null || loadTime != _login.LoadTime) _login = (loadTime, TryLoginAsync());
             }
 
+            var files = new FileAudit(data);
+            var obstacle = FindFullDisk() ?? _loginError ?? files.FindUnwritableDirectory();
             var finding = await connection.QueryAsync([Findings], cancellationToken) is [var first, ..]
                 ? string.Join('|', first)
-                : new FileAudit(data).Run(string.Join('|', keyFile));
+                : files.Run(string.Join('|', keyFile));
             var retention = isOverridden == "t" && (long)LogPositions.Parse(keptMb) < managed.KeptWalMb
                 ? "wal_keep_size is below max_retained_wal, so a failover may need a full copy; remove it, or set it under parameters"
                 : "";
-            Problem = FindFullDisk() ?? _loginError ?? finding ?? retention;
+            (Problem, PreventsPromotion) = (obstacle ?? finding ?? retention, obstacle is not null);
         }
         catch (Exception e) when (e is ResourceException or IOException or UnauthorizedAccessException)
         {

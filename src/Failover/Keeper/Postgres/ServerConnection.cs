@@ -95,6 +95,7 @@ internal sealed class ServerConnection(
         {
             ["PGHOST"] = getSocketDirectory(),
             ["PGPORT"] = port.ToString(CultureInfo.InvariantCulture),
+            ["PGOPTIONS"] = "-c lc_messages=C",
         };
         connection.TryAdd("PGAPPNAME", "membership-keeper");
         return connection;

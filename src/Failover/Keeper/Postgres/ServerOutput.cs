@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Text;
+using System.Text.RegularExpressions;
 using Membership.Keeper.Processes;
 using Membership.Keeper.Resources;
 
@@ -7,7 +8,7 @@ namespace Membership.Keeper.Postgres;
 
 /// <summary>The output of a server: the administrator's log file if there is one, or else the keeper's log of the resource.</summary>
 [SuppressMessage("Design", "CA1001", Justification = "Close disposes of the output when the run ends.")]
-internal sealed class ServerOutput(PostgresSettings settings, OwnedFiles files, RunContext run)
+internal sealed partial class ServerOutput(PostgresSettings settings, OwnedFiles files, RunContext run)
 {
     private const int TailBytes = 32 * 1024;
     private const UnixFileMode DebianMode = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead;
@@ -24,7 +25,8 @@ internal sealed class ServerOutput(PostgresSettings settings, OwnedFiles files, 
         get
         {
             _output?.LogPipe.Flush();
-            var error = ReadTail().LastOrDefault(IsFatal)?.Trim() ?? _lastError;
+            var tail = ReadTail();
+            var error = (Array.FindLast(tail, KilledChild().IsMatch) ?? Array.FindLast(tail, IsFatal))?.Trim() ?? _lastError;
 
             // Without the time stamp, so that the same error is the same text.
             var start = Levels.Max(level => error.IndexOf(level, StringComparison.Ordinal));
@@ -45,7 +47,7 @@ internal sealed class ServerOutput(PostgresSettings settings, OwnedFiles files, 
             var pipe = run.OpenOutput();
             pipe.FilterLines(line =>
             {
-                if (IsFatal(line)) _lastError = line.Trim();
+                if (IsFatal(line) && !KilledChild().IsMatch(_lastError)) _lastError = line.Trim();
                 return line;
             });
             _output = new ServiceOutput(pipe);
@@ -108,8 +110,13 @@ internal sealed class ServerOutput(PostgresSettings settings, OwnedFiles files, 
         }
     }
 
+    /// <summary>Matches the report of a signal in any language. A child that exits with code 1 has logged a better cause.</summary>
+    [GeneratedRegex(@"\(PID[ =]*[0-9]+\)[^0-9]*([2-9]|1[0-9])")]
+    private static partial Regex KilledChild();
+
+    /// <summary>A server logs in English until it admits clients; see <see cref="ManagedSettings"/>.</summary>
     private static bool IsFatal(string line) =>
-        line.StartsWith("postgres: ", StringComparison.Ordinal) || line.Contains(") was terminated by signal", StringComparison.Ordinal)
+        line.StartsWith("postgres: ", StringComparison.Ordinal) || KilledChild().IsMatch(line)
         || ((line.Contains("FATAL:", StringComparison.Ordinal) || line.Contains("PANIC:", StringComparison.Ordinal))
             && !line.Contains("the database system is", StringComparison.Ordinal)
             && !line.Contains("connection to client lost", StringComparison.Ordinal));

@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using Membership.Linux;
 
 namespace Membership.Keeper.Postgres;
@@ -46,6 +47,8 @@ internal sealed class StorageArea(string path, OwnedFiles files, bool isShared =
             _isInside = true;
             files.CreateDirectory(Staging);
         }
+
+        if (!_isInside && files.List(path).Any(IsContent)) CheckRename();
     }
 
     /// <summary>Puts the staged content in place. Returns the directory that has the old content, or null if there was none.</summary>
@@ -69,6 +72,21 @@ internal sealed class StorageArea(string path, OwnedFiles files, bool isShared =
         }
 
         return leaving.Count > 0 ? kept : null;
+    }
+
+    /// <summary>A rename onto a directory with content always fails, and its error shows whether the real one would.</summary>
+    private void CheckRename()
+    {
+        const int NotEmpty = 39, Exists = 17;
+        files.CreateDirectory($"{Staging}/probe");
+        var error = files.Run(() => FileCalls.RenameAt(FileCalls.CurrentDirectory, path, FileCalls.CurrentDirectory, Staging) == 0
+            ? 0
+            : Libc.Errno);
+        files.DeleteDirectory($"{Staging}/probe");
+        if (error is not (NotEmpty or Exists))
+            throw new ResourceException(
+                $"a full copy has to rename {path}, which fails: {Marshal.GetPInvokeErrorMessage(error)}. "
+                + "If it lies in an image's layer, put it on a volume");
     }
 
     private string GetHome(string suffix, bool isInside) =>

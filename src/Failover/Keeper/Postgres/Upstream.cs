@@ -43,9 +43,10 @@ internal sealed class Upstream(PostgresSettings settings, IReadOnlyList<string> 
         {
             if (timeline > 1) lines = await upstream.QueryAsync(Commands, [$"TIMELINE_HISTORY {timeline}"], cancellationToken);
         }
-        catch (ResourceException e) when (timeline == ownTimeline && e.Message.Contains("could not open file", StringComparison.Ordinal))
+        catch (ResourceException) when (timeline == ownTimeline)
         {
-            // The timelines are then compared by their numbers.
+            // Without the file, the timelines are compared by their numbers.
+            if (!await upstream.LacksAsync(LogPositions.GetHistoryFile(timeline), cancellationToken)) throw;
         }
 
         upstream.History = WalHistory.Parse(database, lines.Select(static (row, index) => row[index == 0 ? 1 : 0]), timeline, end);
@@ -71,6 +72,7 @@ internal sealed class Upstream(PostgresSettings settings, IReadOnlyList<string> 
     }
 
     /// <summary>Returns true if the primary admits an ordinary session, and false if it does not while its commits wait.</summary>
+    /// <remarks>Superusers can use up the reserved connections too, and PostgreSQL 14 and 15 reserve none.</remarks>
     /// <exception cref="ResourceException">It admits none now, but serves without this copy.</exception>
     public async Task<bool> WaitForSessionAsync(bool isAsync, Action<string> report, CancellationToken cancellationToken)
     {
@@ -97,9 +99,7 @@ internal sealed class Upstream(PostgresSettings settings, IReadOnlyList<string> 
 
     /// <summary>Returns true if the primary has removed the segment with a position. It may still have older ones.</summary>
     public async Task<bool> HasRemovedAsync(ulong position, ulong segmentBytes, CancellationToken cancellationToken) =>
-        position < History.Last.End && await QueryAsync(
-            Sql, [$"select (pg_stat_file('pg_wal/{History.GetSegment(position, segmentBytes)}', true)).size is null"], cancellationToken)
-            is [["t"]];
+        position < History.Last.End && await LacksAsync(History.GetSegment(position, segmentBytes), cancellationToken);
 
     /// <summary>Returns whether the primary has these bytes in its WAL, or null if it has removed their segment.</summary>
     public async Task<bool?> HasSameWalAsync(WalDigest own, ulong segmentBytes, CancellationToken cancellationToken)
@@ -116,6 +116,9 @@ internal sealed class Upstream(PostgresSettings settings, IReadOnlyList<string> 
 
     public async Task<IEnumerable<string>> ListSlotsAsync(CancellationToken cancellationToken) =>
         (await QueryAsync(Sql, ["select slot_name from pg_replication_slots"], cancellationToken)).Select(static row => row[0]);
+
+    private async Task<bool> LacksAsync(string walFile, CancellationToken cancellationToken) =>
+        await QueryAsync(Sql, [$"select (pg_stat_file('pg_wal/{walFile}', true)).size is null"], cancellationToken) is [["t"]];
 
     private async Task<(ulong Database, uint Timeline, ulong End)> IdentifyAsync(CancellationToken cancellationToken) =>
         await QueryAsync(Commands, ["SHOW in_hot_standby", "IDENTIFY_SYSTEM"], cancellationToken)

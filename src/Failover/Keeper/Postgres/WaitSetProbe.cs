@@ -27,7 +27,7 @@ internal sealed class WaitSetProbe(
             // A sender that has confirmed later WAL has finished with the confirmation that could have released the probe.
             return await ReadUntilAsync([], snapshot => snapshot.WaitingSessions.Contains(name)) is { } waiting
                 && await ReadUntilAsync([], snapshot => HaveAllFlushed(snapshot, waiting.Flushed)) is not null
-                && await ReadUntilAsync([CommitMonitor.FormatCommit()], static _ => true) is { } later
+                && await ReadUntilAsync([CommitMonitor.Commit], static _ => true) is { } later
                 && await ReadUntilAsync([], snapshot => HaveAllFlushed(snapshot, later.Flushed)) is not null
                 && await ReadUntilAsync([], snapshot => snapshot.WaitingSessions.Contains(name)) is not null;
         }

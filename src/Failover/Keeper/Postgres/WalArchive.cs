@@ -1,5 +1,13 @@
 namespace Membership.Keeper.Postgres;
 
+/// <summary>What the archive returns for a local file.</summary>
+internal enum Archived
+{
+    Nothing,
+    Same,
+    Other,
+}
+
 /// <summary>The administrator's WAL archive, through the <c>archive_command</c> and <c>restore_command</c> of the copy.</summary>
 internal sealed class WalArchive(DataDirectory data, PostgresPrograms programs)
 {
@@ -48,16 +56,20 @@ internal sealed class WalArchive(DataDirectory data, PostgresPrograms programs)
         return text;
     }
 
-    /// <summary>Returns true if the file is known to be in the archive.</summary>
-    public async Task<bool> ContainsAsync(string command, string name, CancellationToken cancellationToken)
+    /// <summary>Compares a local file with the one of its name in the archive. An interrupted command may have left half of it.</summary>
+    public async Task<Archived> CompareAsync(string command, string path, CancellationToken cancellationToken)
     {
         try
         {
-            return await FetchAsync(command, name, data.Files.Delete, Timeout, cancellationToken);
+            var (own, result) = (data.Files.Hash(path), Archived.Nothing);
+            await FetchAsync(command, Path.GetFileName(path), Compare, Timeout, cancellationToken);
+            return result;
+
+            void Compare(string fetched) => result = data.Files.Hash(fetched) == own ? Archived.Same : Archived.Other;
         }
         catch (ResourceException)
         {
-            return false;   // The callers then keep or archive the file, and report a failure of that.
+            return Archived.Nothing;   // The callers then keep or archive the file, and report a failure of that.
         }
     }
 

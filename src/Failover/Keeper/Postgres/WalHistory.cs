@@ -4,20 +4,22 @@ namespace Membership.Keeper.Postgres;
 
 /// <summary>The part of a WAL that one primary has written.</summary>
 /// <param name="Origin">Tells apart two timelines with the same number. Empty for the first one, and without a history file.</param>
-/// <param name="WasEndedByWriter">Its primary has restarted and was promoted again, so an intact copy cannot have more of it.</param>
-internal sealed record Timeline(uint Id, string Origin, ulong End, bool WasEndedByWriter = false);
+/// <param name="MayEndEarly">It was ended by the promotion of a copy that had restarted, and so may have lost WAL.</param>
+internal sealed record Timeline(uint Id, string Origin, ulong End, bool MayEndEarly = false);
 
 /// <summary>The timelines of a copy's WAL, oldest first.</summary>
 /// <param name="Database">PostgreSQL's system identifier.</param>
 internal sealed record WalHistory(ulong Database, IReadOnlyList<Timeline> Timelines)
 {
-    private const string NoteStart = "# membership-keeper: promotion ", WriterSuffix = ", of the former primary";
+    private const string NoteStart = "# membership-keeper: promotion ";
 
     public Timeline Last => Timelines[^1];
 
     /// <summary>Returns the comment that precedes a promotion in the history file, if the copy's WAL may have lost its end.</summary>
-    public static string CreateNote(bool isWriter) =>
-        string.Create(CultureInfo.InvariantCulture, $"{NoteStart}{CopyMarker.CreateIdentity():x}{(isWriter ? WriterSuffix : "")}");
+    /// <remarks>Its last words make a keeper of 0.3.0 keep a copy that has more WAL.</remarks>
+    public static string CreateNote() => string.Create(
+        CultureInfo.InvariantCulture,
+        $"{NoteStart}{CopyMarker.CreateIdentity():x}, which may lack the last records, acknowledged or not, of the former primary");
 
     /// <param name="lines">The history file of the last timeline.</param>
     public static WalHistory Parse(ulong database, IEnumerable<string> lines, uint timeline, ulong end)
@@ -28,8 +30,7 @@ internal sealed record WalHistory(ulong Database, IReadOnlyList<Timeline> Timeli
         {
             if (line.StartsWith(NoteStart, StringComparison.Ordinal)) note = line;
             if (line.Split('\t') is not [var id, var position, ..] || LogPositions.Parse(id) is not (> 0 and var number)) continue;
-            var isByWriter = note.EndsWith(WriterSuffix, StringComparison.Ordinal);
-            timelines.Add(new((uint)number, origin, LogPositions.ParseLsn(position), isByWriter));
+            timelines.Add(new((uint)number, origin, LogPositions.ParseLsn(position), MayEndEarly: note.Length > 0));
             (origin, note) = (position + note, "");
         }
 

@@ -8,22 +8,24 @@ namespace Membership.Keeper.Postgres;
 /// <summary>Reads the valid WAL in the files as a replay would, without a server.</summary>
 internal sealed class WalScan(DataDirectory data) : IDisposable
 {
-    private const int HeaderBytes = 24, PreviousOffset = 8, KindOffset = 16, ManagerOffset = 17, ChecksumOffset = 20;
+    private const int HeaderBytes = 24, TransactionOffset = 4, PreviousOffset = 8, KindOffset = 16, ManagerOffset = 17, ChecksumOffset = 20;
     private const int Alignment = 8, KindMask = 0xF0, SegmentSwitch = 0x40, MessageManager = 21, OwnMessageBytesMax = 128;
+    private const int TransactionManager = 1, OutcomeMask = 0x70, Commit = 0, Prepare = 0x10, CommitPrepared = 0x30, AbortPrepared = 0x40;
 
     private readonly ulong _segmentBytes = data.SegmentBytes;
     private readonly byte[] _page = new byte[WalTail.PageBytes];
     private (ulong Number, SafeFileHandle? File)? _segment;
     private ulong? _pageStart;
     private ulong _position;
-    private ulong _confirmed;
+    private uint? _ownTransaction;
+    private bool _hasCommit;
 
-    /// <summary>Returns the end of the last valid record, and the last position that <see cref="CommitMonitor"/> has noted.</summary>
+    /// <summary>Returns the end of the last valid record, and whether one of them is an outcome that a client may have been told.</summary>
     /// <param name="start">The position of a record.</param>
-    public static (ulong End, ulong Confirmed) Run(DataDirectory data, ulong start, CancellationToken cancellationToken)
+    public static (ulong End, bool HasCommit) Run(DataDirectory data, ulong start, CancellationToken cancellationToken)
     {
         using var scan = new WalScan(data);
-        return (scan.FindEnd(start, cancellationToken), scan._confirmed);
+        return (scan.FindEnd(start, cancellationToken), scan._hasCommit);
     }
 
     public void Dispose() => _segment?.File?.Dispose();
@@ -64,8 +66,11 @@ internal sealed class WalScan(DataDirectory data) : IDisposable
 
         var stated = BinaryPrimitives.ReadUInt32LittleEndian(header.AsSpan(ChecksumOffset));
         if (length != HeaderBytes || ~Add(checksum, header.AsSpan(0, ChecksumOffset)) != stated) return false;
-        if (isShortMessage && message.Split($"{CommitMonitor.MessagePrefix}\0") is [_, var position])
-            _confirmed = Math.Max(_confirmed, LogPositions.Parse(position));
+        var transaction = BinaryPrimitives.ReadUInt32LittleEndian(header.AsSpan(TransactionOffset));
+        if (message.Contains($"\0{CommitMonitor.MessagePrefix}\0", StringComparison.Ordinal) && transaction != 0)
+            _ownTransaction = transaction;
+        _hasCommit |= header[ManagerOffset] == TransactionManager && transaction != _ownTransaction
+            && (header[KindOffset] & OutcomeMask) is Commit or Prepare or CommitPrepared or AbortPrepared;
         return true;
     }
 

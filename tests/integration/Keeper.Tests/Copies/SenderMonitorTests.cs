@@ -100,19 +100,6 @@ public class SenderMonitorTests
         Assert.Equal([Second], proofs.Unproved);
     }
 
-    [Theory]
-    [InlineData(true, false, 900)]
-    [InlineData(false, true, 1000)]
-    [InlineData(false, false, 0)]
-    public void Commit_notes_only_what_may_have_been_acknowledged(bool waitsForSecondary, bool mayAcknowledgeAlone, uint expected)
-    {
-        var commits = new CommitMonitor(MaxStall, static id => $"n{id}", _clock);
-
-        commits.Observe(CreateSnapshot(1000, 900), new CopyWaitSet(waitsForSecondary ? [Second] : [], mayAcknowledgeAlone));
-
-        Assert.Equal(CommitMonitor.FormatCommit(expected), commits.DueCommit);
-    }
-
     [Fact]
     public void Commit_that_a_secondary_does_not_confirm_is_reported_and_is_not_secured()
     {

@@ -30,27 +30,32 @@ public sealed class WalScanTests : IDisposable
     }
 
     [Theory]
-    [InlineData("membership\0" + "4711", 21, 4711)]
-    [InlineData("membership\0", 21, 0)]
-    [InlineData("membership\0" + "4711", 10, 0)]
-    [InlineData("other\0" + "4711", 21, 0)]
-    public void Only_the_keepers_message_notes_a_confirmed_position(string text, byte manager, uint expected)
+    [InlineData("membership\0", 7, 0x00, false)]
+    [InlineData("membership\0" + "4711", 7, 0x80, false)]
+    [InlineData("membership\0", 8, 0x80, true)]
+    [InlineData("other_membership\0", 7, 0x00, true)]
+    [InlineData("other\0", 7, 0x10, true)]   // prepare
+    [InlineData("other\0", 7, 0xA0, false)]   // abort
+    [InlineData("membership\0", 0, 0xB0, true)]   // commit prepared
+    [InlineData("membership\0", 0, 0x40, true)]   // rollback prepared
+    public void Outcome_of_any_transaction_but_the_keepers_counts_as_a_commit(string message, uint transaction, byte kind, bool expected)
     {
-        byte[] log = [.. new byte[First], .. Encode(80, 0, 0, manager, text)];
+        byte[] log = [.. new byte[First], .. Encode(80, 0, 0, 21, message, 7), .. Encode(40, First, kind, 1, "", transaction)];
 
-        Assert.Equal(expected, Scan([.. log, .. new byte[Segment - log.Length]]).Confirmed);
+        Assert.Equal(((ulong)log.Length, expected), Scan([.. log, .. new byte[Segment - log.Length]]));
     }
 
-    private (ulong End, ulong Confirmed) Scan(byte[] segment)
+    private (ulong End, bool HasCommit) Scan(byte[] segment)
     {
         Directory.CreateDirectory($"{_root}/pg_wal");
         File.WriteAllBytes($"{_root}/pg_wal/000000010000000000000000", segment);
         return WalScan.Run(new DataDirectory(_root, new OwnedFiles(Environment.UserName), stateId: 1), First, CancellationToken.None);
     }
 
-    private static byte[] Encode(int length, long previous, byte kind, byte manager = 0, string ending = "")
+    private static byte[] Encode(int length, long previous, byte kind, byte manager = 0, string ending = "", uint transaction = 0)
     {
-        byte[] header = [.. BitConverter.GetBytes((long)length), .. BitConverter.GetBytes(previous), kind, manager, 0, 0];
+        var start = (uint)length | ((ulong)transaction << 32);
+        byte[] header = [.. BitConverter.GetBytes(start), .. BitConverter.GetBytes(previous), kind, manager, 0, 0];
         byte[] body = [.. new byte[length - 24 - ending.Length], .. ending.Select(static letter => (byte)letter)];
         var checksum = body.Concat(header).Aggregate(uint.MaxValue, static (sum, each) => BitOperations.Crc32C(sum, each));
         return [.. header, .. BitConverter.GetBytes(~checksum), .. body, .. new byte[-length & 7]];

@@ -145,7 +145,7 @@ internal sealed class VirtualCopy(ReplicatedDatabase database, SimulatedCluster 
 
                 (_promotedUnder, _upstream, _writtenWaitSet, _effectiveWaitSet, _memory.WaitSet) =
                     (order.RoleStart, null, null, null, null);
-                Data.BeginTimeline(order.RoleStart);
+                Data.BeginTimeline(order.RoleStart, _memory.IsCold);
                 _flushed.Clear();
                 _memory.Secured = default;
                 break;
@@ -173,7 +173,7 @@ internal sealed class VirtualCopy(ReplicatedDatabase database, SimulatedCluster 
     {
         // A primary that is open already may get a late order after its successor has opened. What it acknowledges is checked then.
         if (_writtenWaitSet is null) database.CheckHasAllWrites(this, "opens");
-        (Data.WrittenTimeline, Data.IsPromoting) = (Data.Timelines[^1].Id, false);
+        Data.IsPromoting = false;
         var isWider = _effectiveWaitSet is { } before && wait.Copies.Except(before.Copies).Any();
         (_writtenWaitSet, _memory.WaitSet, _memory.Unproved) = (wait, wait, [.. _memory.Unproved.Intersect(wait.Copies)]);
         _waitSetEffectiveAt = world.Now + (isWider ? database.DrawDelay() : 0);
@@ -222,7 +222,7 @@ internal sealed class VirtualCopy(ReplicatedDatabase database, SimulatedCluster 
             Data.Identity = database.NextIdentity();
             Data.Log.Clear();
             (Data.Branch, _memory.IsCopying) = (order.Branch, true);
-            (Data.Timelines, Data.Confirmed, Data.IsPromoting, _memory.IsDiverged) = ([], 0, false, false);
+            (Data.Timelines, Data.IsPromoting, _memory.IsDiverged) = ([], false, false);
             database.OnStep();
             Later(() =>
             {
@@ -249,7 +249,7 @@ internal sealed class VirtualCopy(ReplicatedDatabase database, SimulatedCluster 
         var log = secondary.Data.Log;
         if (database.IsReplicationLate()) return;
         log.AddRange(Data.Log.Skip(log.Count));
-        (secondary.Data.Timelines, secondary.Data.Confirmed, secondary.Data.IsPromoting) = (Data.Timelines, Data.Confirmed, false);
+        (secondary.Data.Timelines, secondary.Data.IsPromoting) = (Data.Timelines, false);
         _flushed[secondary.Id] = log.Count;
     }
 
@@ -257,7 +257,6 @@ internal sealed class VirtualCopy(ReplicatedDatabase database, SimulatedCluster 
     {
         if (_effectiveWaitSet is not { } wait || (wait.Copies.Count == 0 && !wait.MayAcknowledgeAlone)) return;
         database.OnAcknowledged(this, CountFlushedBy(wait));
-        Data.Confirmed = Math.Max(Data.Confirmed, CountFlushedBy(wait));
     }
 
     private int CountFlushedBy(CopyOrder.WaitFor wait) =>

@@ -153,13 +153,13 @@ public sealed class CopyScenario(SimulatedCluster world, Func<int, int> choose, 
     /// </summary>
     public void LoseEndOfLogs()
     {
-        const int LostWritesMin = 30;
+        const int LostWritesMax = 60;
         advance(2 * Second, static () => false);
         if (!IsHealthy()) return;
         var (intact, before) = (ChooseCopy(), Database.AcknowledgedCount);
         foreach (var host in Hosts) act(host.LosePower);
         foreach (var data in Database.Copies.Except([intact]).Select(static copy => copy.Data))
-            data.DamagedAt = Math.Max(0, data.Log.Count - LostWritesMin - choose(LostWritesMin));
+            data.DamagedAt = Math.Max(0, data.Log.Count - 1 - choose(LostWritesMax));
         Database.IsIntactCopyOff = _isBeyondRepair = true;
         foreach (var host in Hosts.Except([intact.Host])) act(() => CopyFaults.PowerOn(host));
         advance(30 * Second, () => Database.AcknowledgedCount > before);
@@ -195,7 +195,7 @@ public sealed class CopyScenario(SimulatedCluster world, Func<int, int> choose, 
             if (world.Now < nextRepair) return false;
             nextRepair = world.Now + Second;
             foreach (var host in Hosts.Where(static host => !host.IsRunning)) act(() => CopyFaults.PowerOn(host));
-            if (_isBeyondRepair) act(RepairAsOperator);
+            act(_isBeyondRepair ? RepairAsOperator : RebuildDoubtedCopies);
             return IsHealthy();
         });
         var before = Database.AcknowledgedCount;
@@ -212,6 +212,15 @@ public sealed class CopyScenario(SimulatedCluster world, Func<int, int> choose, 
     {
         _isBeyondRepair = true;
         return faults.ChooseDestructive();
+    }
+
+    /// <summary>A copy that a restarted successor has left behind waits for an operator, but the primary must not need that.</summary>
+    private void RebuildDoubtedCopies()
+    {
+        if (GetSet(Hosts[0]) is not { OpenPrimary: { } primary } set || (set.AreWritesBlocked && set.Replication.MinInSync == 1)) return;
+        foreach (var copy in set.Copies.Where(copy => set.GetSyncState(copy) == SyncState.Diverged
+            && Database.GetCopy(copy.Node).Data.MayHaveWritesLostBy(Database.GetCopy(primary.Node).Data)))
+            Hosts[0].SubmitOperatorCommand(new Operation.Rebuild(ReplicatedDatabase.Name, copy.Node));
     }
 
     /// <summary>Does what the status advises: it rebuilds diverged copies, and accepts lost writes if nothing else helps.</summary>

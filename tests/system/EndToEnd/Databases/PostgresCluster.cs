@@ -164,6 +164,9 @@ internal sealed partial class PostgresCluster(Action<string> output, params stri
     /// <summary>Returns the file with a copy's identity, which a rewind and a full copy change.</summary>
     public Task<string> ReadMarkerAsync(string node) => Hosts.RunAsync(node, $"cat {DataDirectory}/membership.json");
 
+    /// <summary>Returns a value that a rewind keeps, and a full copy changes.</summary>
+    public Task<string> ReadDirectoryIdAsync(string node) => Hosts.RunAsync(node, $"stat -c '%i %W' {DataDirectory}/base");
+
     /// <summary>Returns the process id and the start time of a node's server, which must be running.</summary>
     public Task<string> ReadPostmasterAsync(string node) =>
         Hosts.RunAsync(node, $"cd {DataDirectory}; kill -0 $(head -n 1 postmaster.pid); sed -n '1p;3p' postmaster.pid");

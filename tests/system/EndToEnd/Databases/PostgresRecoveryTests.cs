@@ -16,7 +16,7 @@ public sealed class PostgresRecoveryTests(ITestOutputHelper output)
     {
         const string CountRefusals = $"grep -c '{PostgresShortages.Refusal}' /var/log/postgresql/postgresql-17-main.log";
         var shortages = new PostgresShortages(cluster);
-        var directory = await ReadDirectoryIdAsync(hosts, "n2");
+        var directory = await cluster.ReadDirectoryIdAsync("n2");
 
         // The primary crashes with WAL that only it has, and returns to a full successor.
         await hosts.RunAsync("n2", $"""
@@ -30,7 +30,7 @@ public sealed class PostgresRecoveryTests(ITestOutputHelper output)
         await hosts.RunAsync("n1", $"(($({CountRefusals}) >= {refusals} + 2))", isRepeated: true);
         await shortages.FreeConnectionsAsync("n1");
         Assert.Equal("n1", await cluster.WaitForSyncAsync());
-        Assert.Equal(directory, await ReadDirectoryIdAsync(hosts, "n2"));
+        Assert.Equal(directory, await cluster.ReadDirectoryIdAsync("n2"));
         Assert.Equal("t\n", await hosts.RunAsync("n2", $"{Psql} -c \"select to_regclass('unconfirmed') is null\""));
 
         await shortages.FillDisksAsync();
@@ -58,13 +58,13 @@ public sealed class PostgresRecoveryTests(ITestOutputHelper output)
     {
         const string Backup = "/var/lib/db.tar";
         await cluster.MoveAsync("n1");
-        var directory = await ReadDirectoryIdAsync(hosts, "n2");
+        var directory = await cluster.ReadDirectoryIdAsync("n2");
 
         await cluster.TypeAsync(Maintenance, "Take the database out of the cluster");
         await hosts.RunAsync("n1", "mbr config apply /etc/membership/with-db.yaml --yes");
         await hosts.RunAsync("n1", "mbr resource promote db n1 --lose-writes", isRepeated: true);
         Assert.Equal("n1", await cluster.WaitForSyncAsync());
-        Assert.Equal(directory, await ReadDirectoryIdAsync(hosts, "n2"));
+        Assert.Equal(directory, await cluster.ReadDirectoryIdAsync("n2"));
         await cluster.AssertNothingLostAsync();
 
         await hosts.RunAsync("n1", $"mbr cluster backup {Backup}; scp -p {Backup} n2:{Backup}");
@@ -80,7 +80,7 @@ public sealed class PostgresRecoveryTests(ITestOutputHelper output)
         await cluster.WaitForStatusAsync("n1", "mbr resource promote db n[12]");
         await cluster.TypeAsync(Maintenance, "Start after a restore of the cluster");
         Assert.Equal("n1", await cluster.WaitForSyncAsync());
-        Assert.Equal(directory, await ReadDirectoryIdAsync(hosts, "n2"));
+        Assert.Equal(directory, await cluster.ReadDirectoryIdAsync("n2"));
     });
 
     [LabFact]
@@ -97,9 +97,9 @@ public sealed class PostgresRecoveryTests(ITestOutputHelper output)
             grep -x -e "$child" /proc/$checkpointer/oom_score_adj
             """);
 
-        var directory = await ReadDirectoryIdAsync(hosts, "n1");
+        var directory = await cluster.ReadDirectoryIdAsync("n1");
         await hosts.RunAsync("n2", "mbr resource rebuild db n1; (mbr resource list || true) | grep 'db@n1 .* secondary, in sync'");
-        Assert.NotEqual(directory, await ReadDirectoryIdAsync(hosts, "n1"));
+        Assert.NotEqual(directory, await cluster.ReadDirectoryIdAsync("n1"));
         await cluster.AssertNothingLostAsync();
 
         await hosts.RunAsync("n1", $"cd {Programs}; cp -p postgres postgres.new; mv postgres.new postgres");
@@ -120,9 +120,28 @@ public sealed class PostgresRecoveryTests(ITestOutputHelper output)
     });
 
     [LabFact]
+    public Task Directory_that_cannot_be_renamed_is_reported_before_it_is_copied() => RunAsync(static async (cluster, hosts) =>
+    {
+        const string Parent = "/var/lib/postgresql/17";
+        await hosts.RunAsync("n1", $"""
+            mbr resource stop db@n1
+            mkdir /run/layers; mount -t tmpfs tmpfs /run/layers; cd /run/layers
+            cp -a {Parent} lower; install -d -o postgres upper work
+            mount -t overlay -o lowerdir=lower,upperdir=upper,workdir=work,userxattr overlay {Parent}
+            mbr resource start db@n1
+            """);
+        await cluster.WaitForSyncAsync();
+        var postmaster = await cluster.ReadPostmasterAsync("n1");
+
+        await hosts.RunAsync("n1", "(mbr resource rebuild db n1 2>&1 || true) | grep 'a full copy has to rename'");
+
+        Assert.Equal(postmaster, await cluster.ReadPostmasterAsync("n1"));
+    });
+
+    [LabFact]
     public Task Secondary_that_was_promoted_by_hand_is_rewound_and_can_take_over() => RunAsync(static async (cluster, hosts) =>
     {
-        var (directory, marker) = (await ReadDirectoryIdAsync(hosts, "n1"), await cluster.ReadMarkerAsync("n1"));
+        var (directory, marker) = (await cluster.ReadDirectoryIdAsync("n1"), await cluster.ReadMarkerAsync("n1"));
         await hosts.RunAsync("n1", $"{Psql} -c 'select pg_promote()'");
         await hosts.RunAsync("n1", $"test \"$(cat {DataDirectory}/membership.json)\" != '{marker.Trim()}'", isRepeated: true);
         await hosts.RunAsync("n1", $"{Psql} -c 'select status from pg_stat_wal_receiver' | grep -x streaming", isRepeated: true);
@@ -132,7 +151,7 @@ public sealed class PostgresRecoveryTests(ITestOutputHelper output)
         Assert.Equal("n2", await cluster.WaitForSyncAsync());
         await cluster.MoveAsync("n1");
 
-        Assert.Equal(directory, await ReadDirectoryIdAsync(hosts, "n1"));
+        Assert.Equal(directory, await cluster.ReadDirectoryIdAsync("n1"));
     });
 
     [LabFact]
@@ -177,9 +196,36 @@ public sealed class PostgresRecoveryTests(ITestOutputHelper output)
         await cluster.WaitForSyncAsync();
     });
 
-    /// <summary>Returns a value that a rewind keeps, and a full copy changes.</summary>
-    private static Task<string> ReadDirectoryIdAsync(ManualHosts hosts, string node) =>
-        hosts.RunAsync(node, $"stat -c '%i %W' {DataDirectory}/base");
+    [LabFact]
+    public Task Truncated_file_in_the_archive_is_reported_and_replaced_and_holds_up_no_other() => RunAsync(static async (cluster, hosts) =>
+    {
+        const string Archive = "/srv/backup", Switch = $"{Psql} -c 'select pg_walfile_name(pg_switch_wal())'";
+        await ApplyAsync(
+            hosts,
+            $"$a \\      archive_mode: on\\n      restore_command: cp {Archive}/%f %p\\n      archive_command: test ! -f {Archive}/%f && "
+            + $"if test -e /run/cut; then head -c 9000 %p >{Archive}/%f; sleep 600; else cp %p {Archive}; fi");
+        await hosts.RunAsync("n1", "mbr resource restart db");
+        Assert.Equal("n1", await cluster.WaitForSyncAsync());
+        await hosts.RunAsync("n1", $"test -z \"$(find {DataDirectory}/pg_wal -name '*.ready')\"", isRepeated: true);
+
+        var cut = (await hosts.RunAsync("n1", $"touch /run/cut; {Switch}")).Trim();
+        await hosts.RunAsync("n1", $"test -s {Archive}/{cut}", isRepeated: true);
+        await cluster.WaitForWritesAsync();
+        hosts.Lab.PowerOff("n1");
+        await cluster.WaitForWritesAsync("n2");
+        await cluster.PowerOnAsync("n1");
+        Assert.Equal("n2", await cluster.WaitForSyncAsync());
+
+        await hosts.RunAsync("n2", $"test -f {Archive}/{(await hosts.RunAsync("n2", Switch)).Trim()}", isRepeated: true);
+        foreach (var node in Nodes)
+        {
+            await cluster.WaitForStatusAsync("n2", $"on {node} .*{cut} has other content");
+            await hosts.RunAsync(node, $"test -f {DataDirectory}.membership-wal/unarchived/{cut}");
+        }
+
+        await hosts.RunAsync("n2", $"cp {DataDirectory}.membership-wal/unarchived/{cut} /run/good; rm {Archive}/{cut}");
+        await hosts.RunAsync("n2", $"cmp /run/good {Archive}/{cut}; mbr status", isRepeated: true);
+    });
 
     private async Task RunAsync(Func<PostgresCluster, ManualHosts, Task> steps)
     {

@@ -83,7 +83,8 @@ internal sealed class PostgresShortages(PostgresCluster cluster)
         // In this order, the secondary has room for all that the primary writes.
         foreach (var node in (string[])[primary, secondary]) await Hosts.RunAsync(node, "cat /dev/zero >/run/small/filler || true");
 
-        await cluster.WaitForStatusAsync(primary, "is full");
+        await cluster.WaitForStatusAsync(primary, $"on {secondary} .*is full");
+        await Hosts.RunAsync(primary, $"(mbr resource move db {secondary} 2>&1 || true) | grep 'cannot move: .* is not ready'");
         await Hosts.RunAsync(secondary, $"{Psql} -c 'select status from pg_stat_wal_receiver' | grep -x streaming");
         Assert.Equal(secondaryPid, await cluster.ReadPostmasterAsync(secondary));
         await Hosts.RunAsync(primary, $"mbr resource stop db@{secondary}");

@@ -6,8 +6,7 @@ namespace Membership.EndToEnd.Databases;
 /// <summary>The fault in which a disk forgets the end of the WAL in a power cut, and its node boots before the intact one.</summary>
 internal static class PostgresWalLoss
 {
-    /// <summary>Each takes at least 20 ms, so they span several of the keeper's commits, which it makes once a second.</summary>
-    private const int LostRecords = 250;
+    private const int LostRecords = 3;
 
     /// <summary>Checks that the intact copy is kept and reported. Then rebuilds it, which gives up the records that only it has.</summary>
     public static async Task RunAsync(PostgresCluster cluster, bool hitsPrimary)

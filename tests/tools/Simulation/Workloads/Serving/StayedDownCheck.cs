@@ -35,7 +35,9 @@ internal sealed class StayedDownCheck(SimulationRun run, ObservedHosts observed,
         }
 
         if (absent.Exists(host => observed[host].IsStandby)) return;
-        SyncState[] allowed = losesWrites ? [SyncState.Diverged] : isTrue ? [SyncState.InSync] : [SyncState.InSync, SyncState.Diverged];
+        var own = database.GetCopy(survivor.Id).Data;
+        var isDoubted = !isTrue || database.Copies.Any(copy => copy.Data.MayHaveWritesLostBy(own));
+        SyncState[] allowed = losesWrites ? [SyncState.Diverged] : isDoubted ? [SyncState.InSync, SyncState.Diverged] : [SyncState.InSync];
         Expect($"the returning copy is not {string.Join(" or ", allowed)}", () => GetSet(survivor) is { } now && absent.TrueForAll(host =>
             now.FindCopy(host.Id) is { Report: not null } copy && allowed.Contains(now.GetSyncState(copy))));
         observed.Wait(5 * Second);
