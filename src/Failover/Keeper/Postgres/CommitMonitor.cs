@@ -1,4 +1,3 @@
-using System.Globalization;
 using Membership.KeeperContract;
 
 namespace Membership.Keeper.Postgres;
