@@ -1,4 +1,3 @@
-using Membership.Namespaces;
 using Membership.Tests;
 using Xunit;
 using Xunit.Abstractions;

@@ -1,4 +1,3 @@
-using Membership.Namespaces;
 using Xunit;
 using Xunit.Abstractions;
 using static Membership.EndToEnd.Databases.PostgresCluster;
