@@ -47,7 +47,7 @@ public enum PromotionObstacle
     /// <inheritdoc cref="TakeoverReadiness.AwaitsSlots"/>
     AwaitsSlots,
 
-    /// <summary>The copy has restarted, and <c>min_in_sync</c> needs an absent in-sync copy, whose log may be longer.</summary>
+    /// <summary>The copy has restarted, and <c>min_in_sync</c> needs an in-sync copy that is down, whose log may be longer.</summary>
     AwaitsPeer,
 }
 
@@ -282,8 +282,11 @@ public sealed record CopySet(ResourceSpec Spec, IReadOnlyList<DataCopy> Copies, 
 
     /// <summary>An earlier promotion would acknowledge nothing, and could leave the returning copy diverged.</summary>
     private bool NeedsAbsentPeer(InSyncRecord record) =>
-        PrefersLongestLog && Copies.Any(copy => !copy.IsReachable && record.HasNode(copy.Node))
-        && Copies.Count(copy => copy.IsReachable && !Replication.Async.Contains(copy.Node)) < Replication.MinInSync;
+        PrefersLongestLog && Copies.Any(copy => !IsUp(copy) && record.HasNode(copy.Node))
+        && Copies.Count(copy => IsUp(copy) && !Replication.Async.Contains(copy.Node)) < Replication.MinInSync;
+
+    private static bool IsUp(DataCopy copy) =>
+        copy is { IsReachable: true, IsStarted: true, IsGoingDown: false, Report: not { State: CopyState.Failed } };
 
     private IEnumerable<DataCopy> ListPeers(NodeId node) => Copies.Where(copy =>
         copy.Node != node && copy is { IsReachable: true, IsStarted: true, IsStopping: false } && GetSyncState(copy) == SyncState.InSync);

@@ -41,6 +41,27 @@ public sealed class ColdCopyTests
     }
 
     [Fact]
+    public void Cold_copy_that_could_acknowledge_nothing_waits_for_a_peer_that_is_down_for_any_reason()
+    {
+        DataCopy[] down =
+        [
+            new(Second, false, false, null), Started(null) with { IsStarted = false },
+            Started(Report(Second, null) with { State = CopyState.Failed }),
+        ];
+
+        Assert.All(down, static peer => Assert.Equal(PromotionObstacle.AwaitsPeer, FindObstacle(peer, minInSync: 2)));
+        Assert.All(down, static peer => Assert.Null(FindObstacle(peer, minInSync: 1)));
+        Assert.Null(FindObstacle(Started(Report(Second, null) with { State = CopyState.Empty, Identity = 77 }), minInSync: 2));
+
+        static PromotionObstacle? FindObstacle(DataCopy peer, int minInSync)
+        {
+            var set = CreateSet(Report(First, 200), peer);
+            return (set with { PrefersLongestLog = true, Spec = set.Spec with { Replication = new() { MinInSync = minInSync } } })
+                .FindObstacle(First);
+        }
+    }
+
+    [Fact]
     public void Copy_that_has_been_streaming_takes_over_without_waiting_for_the_former_primary()
     {
         var warm = Report(First, null) with { Conditions = CopyConditions.None };

@@ -19,6 +19,7 @@ internal sealed class ArchiveBacklog(DataDirectory data, PostgresServer server, 
     private CancellationTokenSource _interrupt = new();
     private Task _work = Task.CompletedTask;
     private (ulong Fork, string? OldestReady)? _promotion;
+    private string? _comparedRetry;
 
     /// <summary>Why segments are missing from the archive, or empty.</summary>
     public string Problem { get; private set; } = "";
@@ -33,8 +34,9 @@ internal sealed class ArchiveBacklog(DataDirectory data, PostgresServer server, 
     public void Continue(PostgresPrimary? primary, bool isCold)
     {
         if (!_work.IsCompleted) return;
-        var refused = primary?.Unarchived;
-        _work = RunAsync(token => primary is null ? RescueAsync(isCold, token) : FeedArchiverAsync(refused, token), _interrupt.Token);
+        var (refused, retried) = (primary?.Unarchived, primary?.Retried);
+        _work = RunAsync(
+            token => primary is null ? RescueAsync(isCold, token) : FeedArchiverAsync(refused, retried, token), _interrupt.Token);
     }
 
     /// <summary>Ends the work in progress, before the role or the data changes.</summary>
@@ -79,12 +81,16 @@ internal sealed class ArchiveBacklog(DataDirectory data, PostgresServer server, 
     }
 
     /// <param name="refused">The file for which the server's archiver keeps failing, or null.</param>
-    private async Task FeedArchiverAsync(string? refused, CancellationToken cancellationToken)
+    /// <param name="retried">The file for which it has succeeded after a failure, which may have left a part of it, or null.</param>
+    private async Task FeedArchiverAsync(string? refused, string? retried, CancellationToken cancellationToken)
     {
         var timeline = data.Timeline;
         var doubtful = archive.ListReady().FindAll(name => LogPositions.GetTimeline(name) < timeline || name == refused);
-        if ((doubtful.Count > 0 || _promotion is not null) && await archive.ReadRestoreCommandAsync(cancellationToken) is { } restore)
+        var unverified = retried == _comparedRetry ? null : retried;
+        if ((doubtful.Count > 0 || unverified is not null || _promotion is not null)
+            && await archive.ReadRestoreCommandAsync(cancellationToken) is { } restore)
         {
+            if (unverified is not null) await SettleAsync(restore, unverified, cancellationToken);
             if (_promotion is var (fork, oldestReady)) await MarkMissingAsync(restore, fork, oldestReady, cancellationToken);
 
             // The archive may have all or a part of a file already, and many commands refuse one that exists.
@@ -94,7 +100,7 @@ internal sealed class ArchiveBacklog(DataDirectory data, PostgresServer server, 
             }
         }
 
-        _promotion = null;
+        (_promotion, _comparedRetry) = (null, retried);
         await ArchiveKeptAsync(isPrimary: true, cancellationToken);
     }
 

@@ -27,6 +27,9 @@ internal sealed class PostgresPrimary(
     /// <inheritdoc cref="SenderSnapshot.Unarchived"/>
     public string? Unarchived => _last?.Unarchived;
 
+    /// <inheritdoc cref="SenderSnapshot.Retried"/>
+    public string? Retried => _last?.Retried;
+
     /// <summary>A position that every in-sync copy has; 0 if none is known yet.</summary>
     public ulong Secured => _commits.Secured;
 

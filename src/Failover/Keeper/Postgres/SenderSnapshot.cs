@@ -15,9 +15,9 @@ internal sealed record SenderSnapshot(ulong Flushed, Dictionary<CopyReference, u
           union all select 'primary', current_setting('synchronous_standby_names'),
             case when pg_is_in_recovery() then 0 else pg_current_wal_flush_lsn() - '0/0' end, ''
           union all select 'segment', case when not pg_is_in_recovery() then pg_walfile_name(pg_current_wal_lsn()) end, 0, ''
-          union all select 'unarchived', last_failed_wal, 0, '' from pg_stat_archiver
-            where failed_count >= 3 and current_setting('archive_mode') <> 'off'
-              and (pg_stat_file('pg_wal/archive_status/' || last_failed_wal || '.ready', true)).size is not null
+          union all select case when flag.size is null then 'retried' else 'unarchived' end, last_failed_wal, 0, ''
+            from pg_stat_archiver, pg_stat_file('pg_wal/archive_status/' || last_failed_wal || '.ready', true) flag
+            where failed_count >= case when flag.size is null then 1 else 3 end and current_setting('archive_mode') <> 'off'
           union all select 'sender', application_name, case when sender.state = 'streaming' then flush_lsn - '0/0' end,
               concat(slot_name, ' ', host(client_addr), ' ', replay_lsn - '0/0', ' ', pid)
             from pg_stat_get_wal_senders() sender join pg_stat_get_activity(null) using (pid)
@@ -30,6 +30,9 @@ internal sealed record SenderSnapshot(ulong Flushed, Dictionary<CopyReference, u
 
     /// <summary>The segment for which <c>archive_command</c> keeps failing, or null.</summary>
     public string? Unarchived { get; init; }
+
+    /// <summary>The last segment for which <c>archive_command</c> has failed, if it has succeeded since, or null.</summary>
+    public string? Retried { get; init; }
 
     /// <summary>The end of the replayed WAL of each secondary, by its node.</summary>
     public Dictionary<uint, ulong> Replayed { get; } = [];
@@ -55,6 +58,7 @@ internal sealed record SenderSnapshot(ulong Flushed, Dictionary<CopyReference, u
         {
             StandbyNames = primary[1],
             Unarchived = Array.Find(rows, static row => row is ["unarchived", _, _, _])?[1],
+            Retried = Array.Find(rows, static row => row is ["retried", _, _, _])?[1],
             Timeline = LogPositions.GetTimeline(Array.Find(rows, static row => row is ["segment", _, _, _])?[1] ?? ""),
             WaitingSessions = [.. rows.Where(static row => row is ["waiting", _, _, _]).Select(static row => row[1])],
         };

@@ -13,6 +13,15 @@ internal sealed class WalArchive(DataDirectory data, PostgresPrograms programs)
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(5);
 
+    private enum Fetched
+    {
+        Nothing,
+
+        /// <summary>The command has failed after some output, as for a truncated compressed file.</summary>
+        Part,
+        Whole,
+    }
+
     /// <summary>Returns the <c>restore_command</c>, or null if there is none.</summary>
     public Task<string?> ReadRestoreCommandAsync(CancellationToken cancellationToken) => ReadAsync("restore_command", cancellationToken);
 
@@ -61,11 +70,10 @@ internal sealed class WalArchive(DataDirectory data, PostgresPrograms programs)
     {
         try
         {
-            var (own, result) = (data.Files.Hash(path), Archived.Nothing);
-            await FetchAsync(command, Path.GetFileName(path), Compare, Timeout, cancellationToken);
-            return result;
-
-            void Compare(string fetched) => result = data.Files.Hash(fetched) == own ? Archived.Same : Archived.Other;
+            var (own, isSame) = (data.Files.Hash(path), false);
+            var outcome = await FetchAsync(
+                command, Path.GetFileName(path), fetched => isSame = data.Files.Hash(fetched) == own, Timeout, cancellationToken);
+            return outcome == Fetched.Nothing ? Archived.Nothing : isSame ? Archived.Same : Archived.Other;
         }
         catch (ResourceException)
         {
@@ -75,11 +83,16 @@ internal sealed class WalArchive(DataDirectory data, PostgresPrograms programs)
 
     /// <summary>Puts a segment into <c>pg_wal</c>, where a standby finds it. Returns false if the archive lacks it.</summary>
     /// <exception cref="ResourceException">The command gave no answer.</exception>
-    public Task<bool> RestoreAsync(string command, string name, CancellationToken cancellationToken) => FetchAsync(command, name, path =>
+    public async Task<bool> RestoreAsync(string command, string name, CancellationToken cancellationToken)
     {
-        MarkDone(name);
-        data.Files.Install(path, data.GetPath($"pg_wal/{name}"));
-    }, Timeout, cancellationToken);
+        return await FetchAsync(command, name, Install, Timeout, cancellationToken) == Fetched.Whole;
+
+        void Install(string path)
+        {
+            MarkDone(name);
+            data.Files.Install(path, data.GetPath($"pg_wal/{name}"));
+        }
+    }
 
     private void Mark(string name, string from, string to)
     {
@@ -87,16 +100,18 @@ internal sealed class WalArchive(DataDirectory data, PostgresPrograms programs)
         data.Files.Write(data.GetPath($"pg_wal/archive_status/{name}.{to}"), "");
     }
 
-    private async Task<bool> FetchAsync(
+    private async Task<Fetched> FetchAsync(
         string command, string name, Action<string> use, TimeSpan timeout, CancellationToken cancellationToken)
     {
         var target = $"pg_wal/{DataDirectory.UncopiedPrefix}{name}";
         try
         {
             var isRestored = await programs.TryRestoreAsync(Expand(command, name, target), timeout, cancellationToken);
-            if (!isRestored || !data.Files.Exists(data.GetPath(target))) return false;
-            use(data.GetPath(target));
-            return true;
+            var path = data.GetPath(target);
+            if (!data.Files.Exists(path)) return Fetched.Nothing;
+            if (!isRestored) return data.Files.Run(() => new FileInfo(path).Length) > 0 ? Fetched.Part : Fetched.Nothing;
+            use(path);
+            return Fetched.Whole;
         }
         finally
         {

@@ -37,6 +37,8 @@ internal sealed class CopyFindings(InstanceEntry role, CopySet set, WaitOutlooks
         if (present.Exists(copy => set.FindObstacle(copy.Node) is null)) return null;
 
         List<Remedy> returns = [.. BringBack(record.InSync.Select(static copy => copy.Node))];
+        var waiting = present.Find(copy => set.FindObstacle(copy.Node) == PromotionObstacle.AwaitsPeer);
+        if (waiting is not null) returns.Add(new(RemedyKind.LowerMinInSync, Resource: Name));
         var resting = present.FindAll(copy => role.Wish.Obstacles.Any(each => (each.Node, each.Kind) == (copy.Node, ObstacleKind.Standby)));
         if (present.Count > 0 && resting.Count == present.Count)
             return Finding.Blocked(
@@ -54,10 +56,15 @@ internal sealed class CopyFindings(InstanceEntry role, CopySet set, WaitOutlooks
             return Finding.Blocked(
                 new(ReasonCodes.CopyRecovering, "it waits until the in-sync copies have replayed their logs"),
                 WaitFor(WaitStep.Replay, null));
-        if (present.Find(copy => set.FindObstacle(copy.Node) == PromotionObstacle.AwaitsPeer) is { } waiting)
+        if (waiting is not null)
             return Finding.Blocked(
                 new(ReasonCodes.CopyRecovering, CopySentences.Describe(waiting.Node, new(PromotionObstacle.AwaitsPeer, []))),
-                new Outlook.Needs([.. returns, new(RemedyKind.LowerMinInSync, Resource: Name)]));
+                new Outlook.Needs(
+                [
+                    .. present.Where(static copy => copy.Report?.State == CopyState.Failed)
+                        .Select(copy => new Remedy(RemedyKind.RepairCopy, copy.Node, Name)),
+                    .. returns,
+                ]));
         var causes = record.InSync.Select(copy => present.Exists(each => each.Node == copy.Node) && set.FindObstacle(copy.Node) is { } cause
             ? CopySentences.Describe(copy.Node, new PromotionRefusal(cause, []))
             : $"the in-sync copy is on node {copy.Node}, which is absent");

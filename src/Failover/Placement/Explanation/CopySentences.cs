@@ -36,7 +36,7 @@ internal static class CopySentences
         PromotionObstacle.Recovering =>
             $"the copy on node {node} is compared with the others when they all have replayed their logs; stop a copy to go on without it",
         PromotionObstacle.AwaitsPeer =>
-            $"the copy on node {node} has restarted, and waits for an absent in-sync copy, which min_in_sync needs anyway",
+            $"the copy on node {node} has restarted, and waits for an in-sync copy that is down, which min_in_sync needs anyway",
         PromotionObstacle.Behind => $"the data on node {node} is behind another in-sync copy or the recorded position",
         PromotionObstacle.Lagging => $"the copy on node {node} is not ready, because its replay lags, or it cannot write or answer",
         PromotionObstacle.AwaitsSlots =>

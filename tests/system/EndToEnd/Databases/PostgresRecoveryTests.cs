@@ -227,6 +227,31 @@ public sealed class PostgresRecoveryTests(ITestOutputHelper output)
         await hosts.RunAsync("n2", $"cmp /run/good {Archive}/{cut}; mbr status", isRepeated: true);
     });
 
+    [LabFact]
+    public Task File_that_a_failed_command_has_left_is_not_trusted_whether_the_retry_fails_or_succeeds() =>
+        RunAsync(static async (cluster, hosts) =>
+        {
+            const string Archive = "/srv/backup", Switch = $"{Psql} -c 'select pg_walfile_name(pg_switch_wal())'";
+            await ApplyAsync(
+                hosts,
+                $"$a \\      archive_mode: on\\n      restore_command: gunzip <{Archive}/%f >%p\\n      archive_command: "
+                + $"if test -e {Archive}/%f; then test -e /run/skip; elif rm {Archive}/cut; then gzip <%p | head -c 9000 >{Archive}/%f; "
+                + $"false; else gzip <%p >{Archive}/%f; fi");
+            await hosts.RunAsync("n1", "mbr resource restart db");
+            Assert.Equal("n1", await cluster.WaitForSyncAsync());
+
+            foreach (var retry in new[] { "touch /run/skip", "rm /run/skip" })
+            {
+                await cluster.WaitForWritesAsync();
+                await hosts.RunAsync("n1", $"test -z \"$(find {DataDirectory}/pg_wal -name '*.ready')\"", isRepeated: true);
+                var cut = (await hosts.RunAsync("n1", $"{retry}; touch {Archive}/cut; {Switch}")).Trim();
+
+                await cluster.WaitForStatusAsync("n1", $"{cut} has other content");
+                await hosts.RunAsync("n1", $"cp {DataDirectory}.membership-wal/unarchived/{cut} /run/good; rm {Archive}/{cut}");
+                await hosts.RunAsync("n1", $"gunzip <{Archive}/{cut} | cmp /run/good; mbr status", isRepeated: true);
+            }
+        });
+
     private async Task RunAsync(Func<PostgresCluster, ManualHosts, Task> steps)
     {
         using var cluster = new PostgresCluster(output.WriteLine);
