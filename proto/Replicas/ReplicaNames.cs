@@ -31,6 +31,10 @@ internal static class ReplicaNames
     public static string GetFullName(string shortName) =>
         shortName.StartsWith(CachePrefix, StringComparison.Ordinal) ? shortName : Prefix + shortName;
 
+    /// <summary>Returns the subject of a sentence about a state or a cache.</summary>
+    public static string GetTitle(string shortName) =>
+        shortName.StartsWith(CachePrefix, StringComparison.Ordinal) ? $"Cache {shortName[CachePrefix.Length..]}" : $"State {shortName}";
+
     /// <summary>Returns the label of a replica's session, by which <c>mbr state</c> finds it among the group's members.</summary>
     public static string GetLabel(ReplicaId id) => $"replica {id}";
 }

@@ -86,6 +86,9 @@ internal sealed record ReplicaRecord(ReplicaEpoch Epoch, int Format, ReplicaEntr
     /// <summary>Whether an unlisted replica may still have a read lease when this epoch begins (F3).</summary>
     public bool AwaitsLeases { get; init; }
 
+    /// <summary>Whether an operator has discarded all copies of earlier epochs (P7). Such a generation has no founder.</summary>
+    public bool IsCleared => Epoch.Generation is { Number: > 0, Founder.Value: 0 };
+
     public int Minimum => Replicas.Length == 0 ? 1 : Replicas.Max(static replica => replica.Minimum);
 
     /// <summary>The listed replicas and the reserves.</summary>
@@ -159,6 +162,8 @@ internal sealed record ReplicaRecord(ReplicaEpoch Epoch, int Format, ReplicaEntr
     };
 
     public ReplicaRecord Emptied() => new(Epoch with { Number = Epoch.Number + 1 }, Format, []) { IsExtended = IsExtended };
+
+    public ReplicaRecord Cleared() => Emptied() with { Epoch = new(Epoch.Generation with { Founder = default }, Epoch.Number + 1) };
 
     public ReplicaEncoder Encode(ReplicaEncoder target) => Epoch.Encode(target.Number(Layout))
         .Number(IsExtended ? ExtendedFormat : Format).List(Replicas, static (replica, list) => replica.Encode(list));

@@ -14,11 +14,14 @@ public sealed record ClusterSnapshot(bool IsQuorate, IReadOnlyList<ClusterNodeSn
     /// <summary>The id of the membership view, or null before the daemon's first view.</summary>
     public string? ViewId { get; init; }
 
+    internal ulong ViewNumber { get; init; }
+
     internal static ClusterSnapshot FromProto(V1.Quorum quorum) =>
         new(quorum.Quorate, [.. quorum.Members.Select(static node => new ClusterNodeSnapshot(node.Node, node.Name, node.Present))])
         {
             Reason = quorum.Reason,
             ViewId = quorum.View?.Id,
+            ViewNumber = quorum.View?.Number ?? 0,
         };
 }
 

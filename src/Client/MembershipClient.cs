@@ -21,7 +21,7 @@ namespace Membership.Client;
 /// }
 /// </code>
 /// </example>
-public sealed class MembershipClient : IMembershipClient, IAsyncDisposable
+public sealed class MembershipClient : IMembershipClient, IAsyncDisposable, IDisposable
 {
     /// <summary>The default lease of <see cref="ProviderLocks"/>, as in the Redis provider of DistributedLock.</summary>
     internal static readonly TimeSpan ProviderLease = TimeSpan.FromSeconds(30);
@@ -349,6 +349,9 @@ public sealed class MembershipClient : IMembershipClient, IAsyncDisposable
         _daemons.Dispose();
     }
 
+    // A service provider that is disposed synchronously refuses services that have only DisposeAsync.
+    void IDisposable.Dispose() => DisposeAsync().AsTask().GetAwaiter().GetResult();
+
     ILockClient IMembershipClient.Locks => Locks;
 
     IResourceClient IMembershipClient.Resources => Resources;
@@ -371,6 +374,8 @@ public sealed class MembershipClient : IMembershipClient, IAsyncDisposable
 
     /// <summary>The raw checkpoint service, which <c>mbr</c> uses with <see cref="CallAsync"/>.</summary>
     internal CheckpointService.CheckpointServiceClient RawCheckpointService => new(_calls);
+
+    internal ParkingService.ParkingServiceClient RawParkingService => new(_calls);
 
     /// <summary>The raw resource service, which <c>mbr</c> uses with <see cref="CallAsync"/>.</summary>
     internal ResourceService.ResourceServiceClient RawResourceService => new(_calls);

@@ -158,6 +158,9 @@ public sealed record MembershipClientOptions
     /// <summary>False in a test cluster, where waiting changes nothing.</summary>
     internal bool RetriesCheckpoints { get; init; } = true;
 
+    /// <summary>False in a test cluster, where no daemon returns by itself.</summary>
+    internal bool AwaitsDaemonToPark { get; init; } = true;
+
     /// <summary>The lease to ask for if <see cref="LockLease"/> is null. The daemon shortens it to its limit.</summary>
     internal TimeSpan DefaultLockLease { get; init; }
 

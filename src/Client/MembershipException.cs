@@ -91,6 +91,9 @@ public class MembershipException : Exception
     /// <summary>The error message without the operation name prefix.</summary>
     internal string Detail { get => field ?? Message; init; }
 
+    /// <summary>Describes a lost connection to a caller who knows nothing of the groups and messages that it carried.</summary>
+    internal string Cause => DaemonErrorCodes.ToReason(ErrorCode) == MembershipReason.Unavailable ? "The daemon is stopping." : Detail;
+
     /// <summary>Whether a retry may succeed without any intervention. Retrying a send can deliver the message twice.</summary>
     public bool IsTransient =>
         DaemonErrorCodes.IsTransient(ErrorCode)

@@ -84,6 +84,12 @@ public sealed partial class CpgNode
         return GroupRequestStatus.Accepted;
     }
 
+    /// <summary>Submits a leave for every local member of the groups whose names have a prefix.</summary>
+    public void LeaveAll(string groupPrefix, ICpgEffects effects)
+    {
+        foreach (var slot in _localMemberships.FindSlots(groupPrefix)) Leave(slot, effects);
+    }
+
     /// <summary>Makes a closed session leave all its groups with reason ProcessDown.</summary>
     public void EndSession(uint session, ICpgEffects effects)
     {

@@ -28,6 +28,9 @@ internal sealed class LocalMemberships(int max)
     /// <summary>True if the membership limit is reached or this incarnation has used up all slot numbers.</summary>
     public bool IsFull => _bySlot.Count >= max || _lastSlot == uint.MaxValue;
 
+    public uint[] FindSlots(string groupPrefix) =>
+        [.. _bySlot.Values.Where(each => each.Group.StartsWith(groupPrefix, StringComparison.Ordinal)).Select(each => each.Slot).Order()];
+
     public bool Contains(uint session, string group) => _byName.ContainsKey((session, group));
 
     public bool TryGet(uint slot, [NotNullWhen(true)] out LocalMembership? membership) => _bySlot.TryGetValue(slot, out membership);

@@ -299,6 +299,14 @@ public sealed partial class MembershipNode : IDisposable
         return status;
     }
 
+    /// <summary>Call this before a clean stop ends sessions. Caches take any other departure for a crash, and empty themselves.</summary>
+    public void LeaveCacheGroups(Instant now, INodeEffects effects)
+    {
+        BeginInput(now, effects);
+        _groups.LeaveAll("@hybrid/", _wiring);
+        EndInput();
+    }
+
     /// <summary>Removes a closed local session from all its groups; see <see cref="CpgNode.EndSession"/>.</summary>
     public void EndSession(Instant now, uint session, INodeEffects effects)
     {
@@ -528,6 +536,7 @@ public sealed partial class MembershipNode : IDisposable
     /// </summary>
     public void Leave(Instant now, INodeEffects effects)
     {
+        LeaveCacheGroups(now, effects);
         BeginInput(now, effects);
         _totem.Leave(now, _wiring);
         EndInput();

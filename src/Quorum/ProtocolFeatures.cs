@@ -32,4 +32,7 @@ public static class ProtocolFeatures
 
     /// <summary>A move of a primary ends if it cannot be carried out.</summary>
     public const uint FailedMovesEnd = ProtocolVersions.V8;
+
+    /// <summary>The daemons keep the last copies of replicated states, and every one of them answers a search for those.</summary>
+    public const uint Parking = ProtocolVersions.V8;
 }

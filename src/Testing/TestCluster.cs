@@ -250,6 +250,7 @@ public sealed class TestCluster : IAsyncDisposable
             ReconnectDelayMax = TimeSpan.FromMilliseconds(20),
             CallTimeout = TimeSpan.FromSeconds(30),
             RetriesCheckpoints = false,
+            AwaitsDaemonToPark = false,
             KeepsLocks = configured.KeepsLocks && lease is null,
             ConnectionChanged = configured.ConnectionChanged,
             Warning = configured.Warning,
@@ -275,6 +276,7 @@ public sealed class TestCluster : IAsyncDisposable
             V1.MembershipService.BindService(binder, new InMemoryMembershipService(target));
             V1.LockService.BindService(binder, new InMemoryLockService(target, application, lockLease));
             V1.CheckpointService.BindService(binder, new InMemoryCheckpointService(target));
+            V1.ParkingService.BindService(binder, new InMemoryParkingService(target));
             V1.ResourceService.BindService(binder, new InMemoryResourceService(target, application));
         })
         { SurvivingMethod = lockLease is null ? null : nameof(InMemoryLockService.Hold) };

@@ -22,6 +22,9 @@ internal sealed class TestClusterEnvironment : DiscreteEventScheduler<TestNode, 
     /// <summary>One task for each client that lost its locks. It completes when the client has been notified.</summary>
     public List<Task> PendingLockLossNotifications { get; } = [];
 
+    /// <summary>By the id of the replica. A copy stays after it has become invalid.</summary>
+    public Dictionary<long, TestParkedCopy> ParkedCopies { get; } = [];
+
     public bool IsRouteBlocked(int from, int to) => _blockedRoutes.Contains((from, to));
 
     public void UnblockAllRoutes() => _blockedRoutes.Clear();

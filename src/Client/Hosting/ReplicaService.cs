@@ -9,7 +9,12 @@ internal sealed partial class ReplicaService(IReplica replica) : IHostedLifecycl
 {
     public static ReplicaOptions WithLogging(ReplicaOptions options, ILogger? logger) => logger is null
         ? options
-        : options with { OnStatusChanged = (status => LogStatus(logger, status.Description)) + options.OnStatusChanged };
+        : options with
+        {
+            OnStatusChanged = (status => LogStatus(logger, status.Description)) + options.OnStatusChanged,
+            LogLoss = loss => LogLoss(logger, loss),
+            LogNotParked = danger => LogNotParked(logger, danger),
+        };
 
     public Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default)
     {
@@ -36,4 +41,10 @@ internal sealed partial class ReplicaService(IReplica replica) : IHostedLifecycl
 
     [LoggerMessage(EventId = 5141, Level = LogLevel.Information, Message = "{Status}")]
     private static partial void LogStatus(ILogger logger, string status);
+
+    [LoggerMessage(EventId = 5142, Level = LogLevel.Error, Message = "{Loss}")]
+    private static partial void LogLoss(ILogger logger, string loss);
+
+    [LoggerMessage(EventId = 5143, Level = LogLevel.Error, Message = "{Danger}")]
+    private static partial void LogNotParked(ILogger logger, string danger);
 }

@@ -4,6 +4,7 @@ using Membership.Client.Replicas;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
@@ -12,7 +13,8 @@ namespace Microsoft.Extensions.DependencyInjection;
 /// Each replica is a singleton, both without a key and with its name as the key. It loads in the background, and stops after the hosted
 /// services. Its health check <c>membership-state-NAME</c> has the tag <see cref="MembershipServiceCollectionExtensions.ReadyTag"/>, and
 /// is unhealthy while the replica is not listed. Its check <c>membership-state-NAME-live</c> has the tag <see cref="LiveTag"/>, and is
-/// unhealthy only once the replica has stopped for good. These methods also call <c>AddMembership</c>.
+/// unhealthy only once the replica has stopped for good. Named <see cref="ReplicaOptions"/> with the state's name, such as those
+/// bound to a section of the configuration, override the given ones. These methods also call <c>AddMembership</c>.
 /// </remarks>
 public static class ReplicaServiceCollectionExtensions
 {
@@ -52,10 +54,18 @@ public static class ReplicaServiceCollectionExtensions
         return services
             .AddKeyedSingleton<T>(name, (provider, _) => start(
                 provider.GetRequiredService<MembershipClient>(),
-                ReplicaService.WithLogging(options ?? new ReplicaOptions(), provider.GetService<ILogger<MembershipClient>>())))
+                ReplicaService.WithLogging(
+                    new BoundOptions(provider, options).Create(name), provider.GetService<ILogger<MembershipClient>>())))
             .AddSingleton<T>(Resolve)
             .AddSingleton<IHostedService>(provider => new ReplicaService(Resolve(provider)));
 
         T Resolve(IServiceProvider provider) => provider.GetRequiredKeyedService<T>(name);
+    }
+
+    private sealed class BoundOptions(IServiceProvider provider, ReplicaOptions? given) : OptionsFactory<ReplicaOptions>(
+        provider.GetServices<IConfigureOptions<ReplicaOptions>>(), provider.GetServices<IPostConfigureOptions<ReplicaOptions>>(),
+        provider.GetServices<IValidateOptions<ReplicaOptions>>())
+    {
+        protected override ReplicaOptions CreateInstance(string name) => (given ?? new()) with { };
     }
 }

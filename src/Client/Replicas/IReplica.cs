@@ -1,6 +1,6 @@
 namespace Membership.Client;
 
-/// <summary>This process's copy of a replicated state or dictionary. Disposing it removes it from the list of replicas.</summary>
+/// <summary>This process's copy of a replicated state or dictionary. Disposing the last one parks it on the daemons' disks.</summary>
 public interface IReplica : IAsyncDisposable
 {
     /// <summary>The name of the state.</summary>

@@ -1,7 +1,7 @@
 namespace Membership.Client;
 
 /// <summary>An object that is kept identical in several processes, by applying the same commands in the same order.</summary>
-/// <remarks>The parameterless constructor creates the empty state. The state lives only in memory.</remarks>
+/// <remarks>The parameterless constructor creates the empty state.</remarks>
 /// <typeparam name="TSelf">The implementing class.</typeparam>
 /// <typeparam name="TResult">The result of a command, which its writer receives.</typeparam>
 public interface IReplicatedState<TSelf, out TResult> where TSelf : class, IReplicatedState<TSelf, TResult>, new()

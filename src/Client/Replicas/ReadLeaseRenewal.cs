@@ -29,10 +29,12 @@ internal sealed class ReadLeaseRenewal(ReplicaDriver driver, ReplicaCheckpoint c
             if (await checkpoint.TryReadAsync(cancellationToken).ConfigureAwait(false) is { } record)
             {
                 long end = startedAt + (long)(ReplicaLimits.ReadLease.TotalSeconds * time.TimestampFrequency);
-                driver.Feed(core =>
-                {
-                    if (core.OnLeaseRead(record)) reads.OnLease(end);
-                });
+                driver.Feed(
+                    core =>
+                    {
+                        if (core.OnLeaseRead(record)) reads.OnLease(end);
+                    },
+                    cancellationToken);
             }
             var pause = (ReplicaLimits.ReadLease / RenewalsPerLease) - time.GetElapsedTime(startedAt);
             if (pause > TimeSpan.Zero) await Task.Delay(pause, time, cancellationToken).ConfigureAwait(false);

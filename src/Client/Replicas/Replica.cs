@@ -3,7 +3,7 @@ using Membership.Client.Replicas;
 namespace Membership.Client;
 
 /// <summary>This process's copy of a replicated state. Thread-safe.</summary>
-/// <remarks>The state lives in memory. An acknowledged write survives as long as the process of any one listed replica does.</remarks>
+/// <remarks>An acknowledged write survives as long as any one listed replica runs, or has stopped cleanly.</remarks>
 /// <example>
 /// <code>
 /// await using var replica = await client.ReplicateAsync&lt;Stock, int&gt;("stock");
@@ -66,6 +66,6 @@ public sealed class Replica<TState, TResult> : IReplica where TState : class, IR
     /// <inheritdoc/>
     public Task SynchronizeAsync(CancellationToken cancellationToken = default) => _driver.SynchronizeAsync(cancellationToken);
 
-    /// <summary>Stops this replica and fails its outstanding writes. The state ends with its last replica.</summary>
+    /// <summary>Stops this replica and fails its outstanding writes. The last replica parks its copy, which may take 20 s.</summary>
     public ValueTask DisposeAsync() => _driver.DisposeAsync();
 }

@@ -12,7 +12,8 @@ internal sealed class ReplicaCheckpoint(ReplicaDriver driver, ICheckpointClient 
     public static ReplicaRecord Parse(Checkpoint? checkpoint) =>
         checkpoint is null ? ReplicaRecord.None : ReplicaRecord.Parse(checkpoint.Value.Span, checkpoint.MayBeStale);
 
-    public Task ReadAsync(CancellationToken cancellationToken) => RequestAsync(async () =>
+    /// <param name="parking">If set, is searched once the exits are known, so that no replica can have parked since.</param>
+    public Task ReadAsync(ReplicaParking? parking, CancellationToken cancellationToken) => RequestAsync(async () =>
     {
         var (record, version) = await GetAsync(cancellationToken).ConfigureAwait(false);
         ReplicaId[] exited =
@@ -21,8 +22,9 @@ internal sealed class ReplicaCheckpoint(ReplicaDriver driver, ICheckpointClient 
                 .Where(replica => Unretired.ContainsKey(replica.Id) || ProcessEvidence.HasExited(replica.Process, driver.Core.Self.Process))
                 .Select(static replica => replica.Id),
         ];
-        driver.Feed(core => core.OnRecordRead(record, version, exited));
-    });
+        var search = parking is null ? null : await parking.SearchAsync(record, cancellationToken).ConfigureAwait(false);
+        return core => core.OnRecordRead(record, version, exited, search);
+    }, cancellationToken);
 
     /// <summary>Reads the record for a lease. Returns null if checkpoints are unavailable, in which case reads wait.</summary>
     public async Task<ReplicaRecord?> TryReadAsync(CancellationToken cancellationToken)
@@ -38,38 +40,59 @@ internal sealed class ReplicaCheckpoint(ReplicaDriver driver, ICheckpointClient 
         }
     }
 
-    public Task SwapAsync(ReplicaRecord record, ulong version, CancellationToken cancellationToken) => RequestAsync(async () =>
-    {
-        if (await TryPutAsync(record, version, cancellationToken).ConfigureAwait(false)) driver.Feed(static core => core.OnSwapped());
-        else driver.Feed(static core => core.OnConflict());
-    });
+    public Task SwapAsync(ReplicaRecord record, ulong version, CancellationToken cancellationToken) => RequestAsync(
+        async () => await TryPutAsync(record, version, cancellationToken).ConfigureAwait(false)
+            ? static core => core.OnSwapped()
+            : static core => core.OnConflict(),
+        cancellationToken);
 
-    /// <summary>Removes a stopped replica (R7). It writes even if it is not listed, to defeat a swap that would add it.</summary>
-    public async Task RetireAsync(ReplicaId id, CancellationToken cancellationToken)
+    /// <summary>Removes a withdrawn replica, unless it may have the last copy (P1). Returns false too if the outcome is unknown.</summary>
+    public async Task<bool> TryRetireAsync(Withdrawal withdrawal, CancellationToken limit)
     {
-        Unretired[id] = true;
-        if (!driver.Core.IsOnline) throw new MembershipException(MembershipReason.NotPossibleNow, "It has no daemon with quorum.");
-        while (true)
+        try
         {
-            var (record, version) = await GetAsync(cancellationToken).ConfigureAwait(false);
-            if (await TryPutAsync(record.Without(id), version, cancellationToken).ConfigureAwait(false)) break;
+            return withdrawal.IsOnline && await RemoveAsync(withdrawal.Id, withdrawal.MayRetire, limit).ConfigureAwait(false);
         }
-        Unretired.TryRemove(id, out _);
+        catch (Exception failure) when (failure is MembershipException or OperationCanceledException)
+        {
+            BackgroundWork.ReportFailure(failure);
+            return false;
+        }
+    }
+
+    /// <summary>Removes a stopped replica whatever it holds (R7).</summary>
+    public async Task RetireAsync(Withdrawal withdrawal, CancellationToken cancellationToken)
+    {
+        Unretired[withdrawal.Id] = true;
+        if (!withdrawal.IsOnline) throw new MembershipException(MembershipReason.NotPossibleNow, "It has no daemon with quorum.");
+        await RemoveAsync(withdrawal.Id, static _ => true, cancellationToken).ConfigureAwait(false);
+        Unretired.TryRemove(withdrawal.Id, out _);
     }
 
     /// <summary>Reserves room for a full list, so that a full table refuses neither a longer list nor the restart of the state.</summary>
     private static byte[] Pad(ReplicaRecord record) => record.ToBytes(paddedTo: Checkpoint.ValueBytesMax);
 
-    private async Task RequestAsync(Func<Task> request)
+    /// <summary>Writes even if the replica is not listed, to defeat a swap that would add it.</summary>
+    private async Task<bool> RemoveAsync(ReplicaId id, Func<ReplicaRecord, bool> isAllowed, CancellationToken cancellationToken)
+    {
+        while (true)
+        {
+            var (record, version) = await GetAsync(cancellationToken).ConfigureAwait(false);
+            if (!isAllowed(record)) return false;
+            if (await TryPutAsync(record.Without(id), version, cancellationToken).ConfigureAwait(false)) return true;
+        }
+    }
+
+    private async Task RequestAsync(Func<Task<Action<ReplicaCore>>> request, CancellationToken cancellationToken)
     {
         try
         {
-            await request().ConfigureAwait(false);
+            driver.Feed(await request().ConfigureAwait(false), cancellationToken);
         }
         catch (MembershipException failure) when (failure is CheckpointException || driver.CanOutlast(failure))
         {
             driver.NoteObstacle(ReplicaPhase.AwaitingCheckpoints, failure.Message);
-            driver.Feed(static core => core.OnCheckpointFailed());
+            driver.Feed(static core => core.OnCheckpointFailed(), cancellationToken);
         }
     }
 

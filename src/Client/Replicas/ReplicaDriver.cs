@@ -3,21 +3,27 @@ namespace Membership.Client.Replicas;
 /// <summary>Runs a <see cref="ReplicaCore"/>. Each input is handled on the thread that brings it, under one lock.</summary>
 /// <remarks>
 /// A lone write is sent by its caller, and confirmed, applied and completed by the threads that read the sessions, so it needs no thread
-/// of the pool. <see cref="StateDriver{TState, TResult}"/> adds the application's state.
+/// of the pool. <see cref="StateDriver{TState, TResult}"/> adds the application's state, and the other file ends the replica.
 /// </remarks>
-internal abstract class ReplicaDriver : IReplicaEffects, IResumableWaiter, IAsyncDisposable
+internal abstract partial class ReplicaDriver : IReplicaEffects, IResumableWaiter, IAsyncDisposable
 {
+    /// <summary>How long <see cref="Status"/> waits for the lock, which the application's code may hold.</summary>
+    private static readonly TimeSpan StatusPatience = TimeSpan.FromMilliseconds(100);
+
     private readonly MembershipClient _client;
-    private readonly ReplicaSession _session;
+    private readonly string _fullName;
     private readonly ReplicaCheckpoint _checkpoint;
     private readonly ConditionWaiters _waiters = new();
     private readonly CancellationTokenSource _stopping = new();
     private readonly CancellationToken _stopped;
     private readonly bool _awaitsDaemon;
+    private volatile ReplicaSession _session;
+    private volatile ReplicaStatus _status;
+    private CancellationTokenSource? _connection;   // null while the replica is suspended
+    private CancellationToken _disconnected;   // ends the work of the current core
     private ITimer? _timer;
     private ITimer? _leaseWaitTimer;
     private long _tickedAt;
-    private Task? _shutdown;
     private bool _mayBeListed;
     private long? _newGeneration;   // reported once the application can read it
     private (ReplicaPhase Phase, string Text)? _obstacle;
@@ -29,7 +35,7 @@ internal abstract class ReplicaDriver : IReplicaEffects, IResumableWaiter, IAsyn
         ArgumentNullException.ThrowIfNull(client);
         ReplicaNames.Validate(name);
         options.Validate();
-        var self = new ReplicaEntry(new ReplicaId(~Random.Shared.NextInt64()), options.Format, options.MinimumReplicas, new("", 0));
+        var self = new ReplicaEntry(CreateId(), options.Format, options.MinimumReplicas, new("", 0));
         (_client, Name, _awaitsDaemon, _stopped) = (client, name, awaitsDaemon, _stopping.Token);
         var freshReads = keyOf is null ? null : new FreshReads(keyOf);
         var policy = new ReplicaPolicy
@@ -42,40 +48,53 @@ internal abstract class ReplicaDriver : IReplicaEffects, IResumableWaiter, IAsyn
             CreateFirstCommand = createFirstCommand,
         };
         Core = new ReplicaCore(self, policy, this);
-        Reporter = new ReplicaReporter(name, options, client.Options);
-        string fullName = (keyOf is null ? ReplicaNames.Prefix : ReplicaNames.CachePrefix) + name;
-        _session = new ReplicaSession(this, client, self.Id, fullName);
-        _checkpoint = new ReplicaCheckpoint(this, client.Checkpoints, fullName);
+        _fullName = (keyOf is null ? ReplicaNames.Prefix : ReplicaNames.CachePrefix) + name;
+        Reporter = new ReplicaReporter(name, Title, options, client.Options);
+        _session = new ReplicaSession(this, client, self.Id, _fullName);
+        _checkpoint = new ReplicaCheckpoint(this, client.Checkpoints, _fullName);
+        Parking = new ReplicaParking(this, client, _fullName);
+        _status = Describe();
         Renewal = freshReads is null ? null : new ReadLeaseRenewal(this, _checkpoint, freshReads, Time);
     }
 
     public string Name { get; }
 
-    public ReplicaCore Core { get; }
+    public ReplicaCore Core { get; private set; }
 
     public ReplicaReporter Reporter { get; }
 
     /// <summary>Why the replica has stopped, or null while it runs.</summary>
     public MembershipException? StopCause { get; private set; }
 
+    /// <summary>Answers promptly even while the application's <c>Apply</c> hangs, and then shows a replica that cannot serve.</summary>
     public ReplicaStatus Status
     {
         get
         {
-            lock (Gate)
+            if (!Gate.TryEnter(StatusPatience))
             {
-                var phase = StopCause is null ? Core.Phase : ReplicaPhase.Stopped;
-                string detail = phase == ReplicaPhase.Loading && Core.Obstacle.Length > 0 ? $" {Core.Obstacle}"
-                    : _obstacle is { } obstacle && obstacle.Phase == phase ? $" {obstacle.Text}"
-                    : "";
-                return new ReplicaStatus(
-                    phase, StopCause is null && Core.IsListed, Core.Followed.Epoch.Generation.Number, Core.Known.Replicas.Length,
-                    Core.Followed.Format, StopCause?.Message ?? ReplicaPhaseText.Describe(Name, phase, Core.Known, Core.Awaited) + detail);
+                string hang = $"{Title} is blocked by the application's code, such as an Apply or a read that has not returned.";
+                return IsTicking() ? _status : _status with { Phase = ReplicaPhase.Recovering, IsListed = false, Description = hang };
+            }
+            try
+            {
+                return _status = Describe();
+            }
+            finally
+            {
+                Gate.Exit();
             }
         }
     }
 
     public bool ExpectsWrite => LoneWrite is not null;
+
+    /// <summary>The name that <c>mbr state</c> takes.</summary>
+    protected string ShortName => ReplicaNames.GetShortName(_fullName);
+
+    protected string Title => ReplicaNames.GetTitle(ShortName);
+
+    protected ReplicaParking Parking { get; }
 
     protected WriteCompletions Completions { get; } = new();
 
@@ -89,6 +108,10 @@ internal abstract class ReplicaDriver : IReplicaEffects, IResumableWaiter, IAsyn
     /// <summary>An applied write whose caller is resumed once the lock is released.</summary>
     protected IResumableWaiter? LoneWrite { get; set; }
 
+    /// <summary>Starts the application's method on a thread of its own, so that it may use a stream's blocking methods.</summary>
+    public static Task StartOnOwnThread(Func<Task> run) =>
+        Task.Factory.StartNew(run, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default).Unwrap();
+
     public void Start()
     {
         using var detached = ExecutionContext.IsFlowSuppressed() ? (AsyncFlowControl?)null : ExecutionContext.SuppressFlow();
@@ -97,23 +120,28 @@ internal abstract class ReplicaDriver : IReplicaEffects, IResumableWaiter, IAsyn
             _client.ReplicaDrivers.Add(this);
             _tickedAt = Time.GetTimestamp();
             _timer = TimerThread.ForBlockingCallbacks(Time).CreateTimer(_ => OnTick(), null, ReplicaLimits.Tick, Timeout.InfiniteTimeSpan);
+            Connect();
         }
-        RunInBackground(_session.FollowGroupAsync);
-        RunInBackground(_session.FollowQuorumAsync);
-        if (Renewal is not null) RunInBackground(Renewal.RunAsync);
+        RunInBackground(Parking.FollowDaemonAsync, _stopped);
     }
 
     /// <summary>Passes an input to the core and performs its effects. Does nothing once the replica has stopped.</summary>
     public void Feed(Action<ReplicaCore> input) => Step(input)?.Resume(inline: false);
 
+    /// <summary>Passes an input to the core, unless the connection that has brought it was ended.</summary>
+    public void Feed(Action<ReplicaCore> input, CancellationToken disconnected) => Feed(core =>
+    {
+        if (!disconnected.IsCancellationRequested) input(core);
+    });
+
     /// <summary>Passes a message to the core. <see cref="Resume"/> follows after the last message of a response.</summary>
-    public void OnMessage(Member sender, ReplicaId from, ReplicaMessage message)
+    public void OnMessage(Member sender, ReplicaId from, ReplicaMessage message, CancellationToken disconnected)
     {
         lock (Gate)
         {
             try
             {
-                if (StopCause is null) Core.OnMessage(sender, from, message);
+                if (StopCause is null && !disconnected.IsCancellationRequested) Core.OnMessage(sender, from, message);
             }
             catch (Exception failure)
             {
@@ -155,13 +183,16 @@ internal abstract class ReplicaDriver : IReplicaEffects, IResumableWaiter, IAsyn
         lock (Gate) _obstacle = (phase, text);
     }
 
-    public ValueTask DisposeAsync() => new(Stop(new MembershipException(MembershipReason.Invalid, $"State {Name} was disposed.")));
+    /// <summary>Captures the state under the lock, and returns the function that writes it.</summary>
+    public abstract Func<Stream, Task> CaptureState(int format);
 
     public abstract bool Apply(ReadOnlySpan<byte> command, IReplicaWrite? own);
 
     public abstract void Save(OutgoingTransfer transfer, int format);
 
     public abstract void Load(IncomingTransfer transfer, int format);
+
+    public abstract void LoadParked(ParkedLoad load);
 
     public abstract void SetAge(TimeSpan age);
 
@@ -171,7 +202,9 @@ internal abstract class ReplicaDriver : IReplicaEffects, IResumableWaiter, IAsyn
 
     public void Multicast(ReplicaMessage message) => _session.Enqueue(message);
 
-    public void ReadRecord() => RunInBackground(_checkpoint.ReadAsync);
+    public void ReadRecord() => RunInBackground(cancellationToken => _checkpoint.ReadAsync(null, cancellationToken));
+
+    public void ReadRecordAndSearch() => RunInBackground(cancellationToken => _checkpoint.ReadAsync(Parking, cancellationToken));
 
     public void SwapRecord(ReplicaRecord record, ulong expectedVersion)
     {
@@ -199,18 +232,44 @@ internal abstract class ReplicaDriver : IReplicaEffects, IResumableWaiter, IAsyn
 
     protected void SendQueued() => _session.SendQueued();
 
-    /// <summary>Runs work on the thread pool. Its failure stops the replica.</summary>
-    protected void RunInBackground(Func<CancellationToken, Task> work) => _ = Task.Run(async () =>
+    /// <summary>Runs work for the current core on the thread pool. Its failure stops the replica. Call it under the lock.</summary>
+    protected void RunInBackground(Func<CancellationToken, Task> work) => RunInBackground(work, _disconnected);
+
+    private static ReplicaId CreateId() => new(~Random.Shared.NextInt64());
+
+    private void RunInBackground(Func<CancellationToken, Task> work, CancellationToken cancellationToken) => _ = Task.Run(
+        async () =>
+        {
+            try
+            {
+                await work(cancellationToken).ConfigureAwait(false);
+            }
+            catch (Exception failure)
+            {
+                if (!cancellationToken.IsCancellationRequested) Fail(failure);
+            }
+        },
+        CancellationToken.None);
+
+    private void Connect()
     {
-        try
-        {
-            await work(_stopped).ConfigureAwait(false);
-        }
-        catch (Exception failure)
-        {
-            Fail(failure);
-        }
-    });
+        _connection = new CancellationTokenSource();
+        _disconnected = _connection.Token;
+        RunInBackground(_session.FollowGroupAsync);
+        RunInBackground(_session.FollowQuorumAsync);
+        if (Renewal is not null) RunInBackground(Renewal.RunAsync);
+    }
+
+    private ReplicaStatus Describe()
+    {
+        var phase = StopCause is null ? Core.Phase : ReplicaPhase.Stopped;
+        string detail = phase == ReplicaPhase.Loading && Core.Obstacle.Length > 0 ? $" {Core.Obstacle}"
+            : _obstacle is { } obstacle && obstacle.Phase == phase ? $" {obstacle.Text}"
+            : "";
+        return new ReplicaStatus(
+            phase, StopCause is null && Core.IsListed, Core.Followed.Epoch.Generation.Number, Core.Known.Replicas.Length,
+            Core.Followed.Format, StopCause?.Message ?? ReplicaPhaseText.Describe(ShortName, phase, Core.Known, Core.Awaited) + detail);
+    }
 
     private IResumableWaiter? Step(Action<ReplicaCore>? input)
     {
@@ -263,51 +322,5 @@ internal abstract class ReplicaDriver : IReplicaEffects, IResumableWaiter, IAsyn
         Reporter.OnTick(status);
         if (status.Phase == ReplicaPhase.Stopped) _timer?.Dispose();
         else _timer?.Change(ReplicaLimits.Tick, Timeout.InfiniteTimeSpan);
-    }
-
-    private void Fail(Exception failure)
-    {
-        lock (Gate)
-        {
-            if (StopCause is not null) return;   // Stopping has canceled the work that failed.
-            var cause = new MembershipException(
-                (failure as MembershipException)?.Reason ?? MembershipReason.Internal,
-                $"State {Name} cannot be replicated in this process: {failure.Message}", failure);
-            Reporter.OnFailure(cause.Message, failure);
-            _ = Stop(cause);
-        }
-    }
-
-    private Task Stop(MembershipException cause)
-    {
-        lock (Gate)
-        {
-            if (_shutdown is not null) return _shutdown;
-            StopCause = cause;
-            Core.Stop(cause.Reason, cause.Message);
-            _waiters.Fail(cause);
-            return _shutdown = BackgroundWork.Start(ShutDownAsync);
-        }
-    }
-
-    private async Task ShutDownAsync()
-    {
-        try
-        {
-            await _stopping.CancelAsync().ConfigureAwait(false);
-            await _session.DisposeAsync().ConfigureAwait(false);
-            if (!_mayBeListed && !Core.HasState) return;
-            using var limit = new CancellationTokenSource(_client.Options.CallTimeout, Time);
-            await _checkpoint.RetireAsync(Core.Self.Id, limit.Token).ConfigureAwait(false);
-        }
-        catch (Exception failure) when (failure is MembershipException or OperationCanceledException)
-        {
-            Reporter.OnFailure($"State {Name} may still list this stopped replica; see mbr state show {Name}. {failure.Message}", failure);
-        }
-        finally
-        {
-            _client.ReplicaDrivers.Remove(this);
-            _stopping.Dispose();
-        }
     }
 }

@@ -21,7 +21,7 @@ public sealed record ReplicaOptions
     public int MinimumReplicas { get; init; } = 1;
 
     /// <summary>
-    /// How long to wait, with quorum, while all replicas with the state are absent and their exit cannot be proved, as after the loss
+    /// How long to wait, with quorum, while all replicas with the state are absent and no parked copy is in reach, as after the loss
     /// of a host. A new generation then starts without their state. The default, null, waits for <c>mbr state reset</c>.
     /// </summary>
     public TimeSpan? AbandonAfter { get; init; }
@@ -34,6 +34,11 @@ public sealed record ReplicaOptions
 
     /// <summary>Called with a changed status, at most four times a second. It must not block.</summary>
     public Action<ReplicaStatus>? OnStatusChanged { get; init; }
+
+    /// <summary>This and the next give a host's log an event of its own for lost data.</summary>
+    internal Action<string>? LogLoss { get; init; }
+
+    internal Action<string>? LogNotParked { get; init; }
 
     internal void Validate()
     {

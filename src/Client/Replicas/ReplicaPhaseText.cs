@@ -7,16 +7,17 @@ internal static class ReplicaPhaseText
 {
     public static string GetCode(ReplicaPhase phase) => JsonNamingPolicy.SnakeCaseLower.ConvertName(phase.ToString());
 
+    /// <param name="name">The name that <c>mbr state</c> takes.</param>
     public static string Describe(string name, ReplicaPhase phase, ReplicaRecord record, IEnumerable<ReplicaEntry> awaited) =>
-        $"State {name} " + phase switch
+        $"{ReplicaNames.GetTitle(name)} " + phase switch
         {
             ReplicaPhase.Connecting => "waits for a connection to the daemon; see mbr status.",
             ReplicaPhase.AwaitingQuorum => "waits for quorum; see mbr quorum status.",
             ReplicaPhase.AwaitingCheckpoints => "waits for the checkpoint that lists its replicas.",
-            ReplicaPhase.AwaitingReplicas => $"waits for a replica that holds it: {Join(awaited)}. If these processes have ended for good, "
-                + $"run mbr state reset {name} to continue without their data.",
+            ReplicaPhase.AwaitingReplicas => $"waits for a replica that holds it: {Join(awaited)}. A node that is down may have its "
+                + $"parked copy. If the data is lost for good, run mbr state reset {name} to continue without it.",
             ReplicaPhase.Loading when record.Replicas is [var donor, ..] =>
-                $"is being loaded from {donor.Process}. If this lasts, check that both processes run, and read their logs.",
+                $"is being loaded from {donor.Process}, or from a parked copy. If this lasts, read the logs of both processes.",
             ReplicaPhase.Loading => "is looking for its replicas. If none is listed, the newest copy present starts a generation.",
             ReplicaPhase.Outdated => $"now has format {record.Format}, which this program does not read. Run a newer version.",
             ReplicaPhase.TooSlow => DescribeTooSlow("this replica"),

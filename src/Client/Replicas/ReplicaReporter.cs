@@ -4,7 +4,7 @@ using System.Diagnostics.Metrics;
 namespace Membership.Client.Replicas;
 
 /// <summary>Turns the events of one replica into metrics, warnings and calls of the application's callbacks.</summary>
-internal sealed class ReplicaReporter(string name, ReplicaOptions options, MembershipClientOptions client)
+internal sealed class ReplicaReporter(string name, string title, ReplicaOptions options, MembershipClientOptions client)
 {
     /// <summary>A shorter wait is part of an ordinary change of the list.</summary>
     private const int TicksUntilWarning = 12;
@@ -20,9 +20,10 @@ internal sealed class ReplicaReporter(string name, ReplicaOptions options, Membe
         "membership.state.transfer", "By", "Size of the snapshots that were sent and received.");
     private static readonly Counter<long> Losses = ClientTelemetry.Meter.CreateCounter<long>(
         "membership.state.lost", "{generation}", "Generations that have replaced an earlier one.");
+    private static readonly Counter<long> Unparked = ClientTelemetry.Meter.CreateCounter<long>(
+        "membership.state.park.failed", "{copy}", "Copies that may have been the last, and that no daemon has stored.");
 
     private readonly KeyValuePair<string, object?> _tag = new("state", name);
-    private readonly string _name = name;
     private long _ticksInPhase;
     private string? _lastThrown;
 
@@ -50,15 +51,27 @@ internal sealed class ReplicaReporter(string name, ReplicaOptions options, Membe
     public void Warn(string warning) => client.RaiseWarning(warning);
 
     public void OnDiverged() => Warn(
-        $"State {_name} reloads, because Apply threw for a command in only some replicas. Where it did not throw, the command has taken "
+        $"{title} reloads, because Apply threw for a command in only some replicas. Where it did not throw, the command has taken "
         + $"effect, even if its writer got the exception. The last exception here: {_lastThrown ?? "none"}.");
 
     public void OnStateLost(long generation)
     {
         Losses.Add(1, _tag);
-        client.RaiseWarning($"State {_name} lost all its listed replicas. Generation {generation} may lack earlier writes.");
+        string loss = $"{title} lost all its listed replicas. Generation {generation} may lack earlier writes.";
+        client.RaiseWarning(loss);
+        if (options.LogLoss is { } log) ThreadPool.QueueUserWorkItem(_ => BackgroundWork.RunAndReportFailure(() => log(loss)));
         if (options.OnStateLost is { } notify)
             ThreadPool.QueueUserWorkItem(_ => BackgroundWork.RunAndReportFailure(() => notify(generation)));
+    }
+
+    public void OnNotParked(string cause, Exception failure)
+    {
+        Unparked.Add(1, _tag);
+        string danger = $"{title} could not be parked, so it ends with this process unless another replica has it. {cause}";
+        OnFailure(danger, failure);
+
+        // The process may exit before the thread pool passes on the warning.
+        if (options.LogNotParked is { } log) BackgroundWork.RunAndReportFailure(() => log(danger));
     }
 
     /// <summary>Reports a changed status, and warns once of a lasting wait. Calls must not overlap.</summary>

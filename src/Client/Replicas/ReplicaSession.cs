@@ -70,8 +70,8 @@ internal sealed class ReplicaSession(ReplicaDriver driver, MembershipClient clie
             }
             catch (MembershipException failure) when (driver.CanOutlast(failure))
             {
-                driver.NoteObstacle(ReplicaPhase.Connecting, failure.Message);
-                driver.Feed(onLost);
+                driver.NoteObstacle(ReplicaPhase.Connecting, failure.Cause);
+                driver.Feed(onLost, cancellationToken);
             }
             await Task.Delay(client.Options.ReconnectDelayMax, client.Options.TimeProvider, cancellationToken).ConfigureAwait(false);
         }
@@ -80,7 +80,7 @@ internal sealed class ReplicaSession(ReplicaDriver driver, MembershipClient clie
     private async Task WatchQuorumAsync(CancellationToken cancellationToken)
     {
         await foreach (var cluster in client.WatchClusterAsync(cancellationToken).ConfigureAwait(false))
-            driver.Feed(core => core.OnQuorum(cluster.IsQuorate));
+            driver.Feed(core => core.OnQuorum(cluster.IsQuorate), cancellationToken);
     }
 
     private async Task ReadGroupAsync(CancellationToken cancellationToken)
@@ -94,25 +94,26 @@ internal sealed class ReplicaSession(ReplicaDriver driver, MembershipClient clie
                 MembershipReason.Unsupported, $"Replicated state needs a ring.message_max of {ReplicaLimits.MessageBytesMax >> 20}MiB.");
         }
         var process = ProcessEvidence.Capture(group.Self);
-        driver.Feed(core => core.Self = core.Self with { Process = process });
-        await foreach (var update in group.ReadInPlaceAsync(OnMessage, cancellationToken).ConfigureAwait(false))
+        driver.Feed(core => core.Self = core.Self with { Process = process }, cancellationToken);
+        MessageInPlaceHandler onMessage = delivered => OnMessage(delivered, cancellationToken);
+        await foreach (var update in group.ReadInPlaceAsync(onMessage, cancellationToken).ConfigureAwait(false))
         {
             if (update is GroupUpdate.MembersChanged changed)
-                driver.Feed(core => core.OnMembersChanged(changed.Self, changed.Members, changed.Left));
+                driver.Feed(core => core.OnMembersChanged(changed.Self, changed.Members, changed.Left), cancellationToken);
             else if (update is GroupUpdate.Interrupted interrupted)
             {
-                driver.NoteObstacle(ReplicaPhase.Connecting, interrupted.Cause.Message);
-                driver.Feed(static core => core.OnInterrupted());
+                driver.NoteObstacle(ReplicaPhase.Connecting, interrupted.Cause.Cause);
+                driver.Feed(static core => core.OnInterrupted(), cancellationToken);
             }
         }
     }
 
-    private void OnMessage(MessageInPlace delivered)
+    private void OnMessage(MessageInPlace delivered, CancellationToken cancellationToken)
     {
         try
         {
             var (from, message) = ReplicaMessage.Decode(delivered.Payload, id);
-            driver.OnMessage(delivered.Sender, from, message);
+            driver.OnMessage(delivered.Sender, from, message, cancellationToken);
         }
         catch (InvalidDataException foreign)
         {

@@ -25,8 +25,8 @@ internal abstract class SnapshotStream : Stream
     protected static IOException CreateInterruption() => new("The transfer of the replicated state was interrupted.");
 }
 
-/// <summary>Cuts the output of <c>Save</c> into chunks. A write waits while the transfer's window is full.</summary>
-internal sealed class SnapshotWriteStream(ReplicaDriver driver, OutgoingTransfer transfer) : SnapshotStream
+/// <summary>Cuts the output of <c>Save</c> into chunks. A write waits while the receiver has no room.</summary>
+internal abstract class SnapshotWriteStream : SnapshotStream
 {
     private byte[] _chunk = GC.AllocateUninitializedArray<byte>(ReplicaLimits.ChunkBytes);
     private int _length;
@@ -63,10 +63,17 @@ internal sealed class SnapshotWriteStream(ReplicaDriver driver, OutgoingTransfer
     /// <summary>Sends the rest, and then the empty chunk that ends the snapshot.</summary>
     public async Task CompleteAsync()
     {
-        await WaitForRoomAsync(CancellationToken.None).ConfigureAwait(false);
-        if (_length > 0) SendChunk();
-        SendChunk();
+        for (int left = _length > 0 ? 2 : 1; left > 0; left--)
+        {
+            await WaitForRoomAsync(CancellationToken.None).ConfigureAwait(false);
+            SendChunk();
+        }
     }
+
+    protected abstract Task WaitForRoomAsync(CancellationToken cancellationToken);
+
+    /// <summary>Takes a chunk, which never changes.</summary>
+    protected abstract void Send(ReadOnlyMemory<byte> chunk);
 
     private int Fill(ReadOnlySpan<byte> source)
     {
@@ -76,25 +83,15 @@ internal sealed class SnapshotWriteStream(ReplicaDriver driver, OutgoingTransfer
         return count;
     }
 
-    private Task WaitForRoomAsync(CancellationToken cancellationToken) =>
-        driver.WhenAsync(() => !driver.Core.IsCurrent(transfer) || driver.Core.HasRoom(transfer), cancellationToken);
-
     private void SendChunk()
     {
-        bool isCurrent = false;
-        driver.Feed(core =>
-        {
-            isCurrent = core.IsCurrent(transfer);
-            if (isCurrent) core.SendChunk(transfer, _chunk.AsMemory(0, _length));
-        });
-        if (!isCurrent) throw CreateInterruption();
-        driver.Reporter.OnTransferred("sent", _length);
+        Send(_chunk.AsMemory(0, _length));
         (_chunk, _length) = (GC.AllocateUninitializedArray<byte>(ReplicaLimits.ChunkBytes), 0);
     }
 }
 
-/// <summary>Passes the chunks of a transfer to <c>LoadAsync</c> as they arrive.</summary>
-internal sealed class SnapshotReadStream(ReplicaDriver driver, IncomingTransfer transfer) : SnapshotStream
+/// <summary>Passes the chunks of a snapshot to <c>LoadAsync</c> as they arrive.</summary>
+internal abstract class SnapshotReadStream : SnapshotStream
 {
     private ReadOnlyMemory<byte> _chunk;
     private bool _hasEnded;
@@ -118,7 +115,8 @@ internal sealed class SnapshotReadStream(ReplicaDriver driver, IncomingTransfer 
         if (NeedsChunk)
         {
             WaitForChunkAsync(CancellationToken.None).GetAwaiter().GetResult();
-            TakeChunk();
+            _chunk = TakeChunk();
+            _hasEnded = _chunk.IsEmpty;
         }
         int count = Math.Min(buffer.Length, _chunk.Length);
         _chunk.Span[..count].CopyTo(buffer);
@@ -135,19 +133,9 @@ internal sealed class SnapshotReadStream(ReplicaDriver driver, IncomingTransfer 
         return Read(buffer.Span);
     }
 
-    private Task WaitForChunkAsync(CancellationToken cancellationToken) =>
-        driver.WhenAsync(() => !driver.Core.IsCurrent(transfer) || transfer.Unread.Count > 0, cancellationToken);
+    /// <summary>Completes once <see cref="TakeChunk"/> needs no wait. May be called again before that.</summary>
+    protected abstract Task WaitForChunkAsync(CancellationToken cancellationToken);
 
-    private void TakeChunk()
-    {
-        bool isCurrent = false;
-        driver.Feed(core =>
-        {
-            isCurrent = core.IsCurrent(transfer);
-            if (isCurrent) _chunk = core.ReadChunk(transfer);
-        });
-        if (!isCurrent) throw CreateInterruption();
-        _hasEnded = _chunk.IsEmpty;
-        driver.Reporter.OnTransferred("received", _chunk.Length);
-    }
+    /// <summary>Returns the next chunk. An empty one is the last.</summary>
+    protected abstract ReadOnlyMemory<byte> TakeChunk();
 }

@@ -9,6 +9,9 @@ internal sealed class StateDriver<TState, TResult>(
 {
     private const int ObstacleCharactersMax = 300;
 
+    /// <summary>Stands for the age of a parked cache if a clock has gone back, so that every entry with a lifetime has expired.</summary>
+    private static readonly TimeSpan UnknownCacheAge = TimeSpan.FromDays(36_500);
+
     private TState _state = hooks?.Create() ?? new();
     private volatile TState? _published;
     private PendingWrite<TResult>? _latestWrite;
@@ -71,6 +74,11 @@ internal sealed class StateDriver<TState, TResult>(
         }
     }
 
+    public override Func<Stream, Task> CaptureState(int format)
+    {
+        lock (Gate) return _state.Save(format);
+    }
+
     public override bool Apply(ReadOnlySpan<byte> command, IReplicaWrite? own)
     {
         TResult result = default!;   // No caller sees the result of an empty or failed command.
@@ -108,7 +116,7 @@ internal sealed class StateDriver<TState, TResult>(
         }
         RunTransfer(nameof(Save), transfer.Id, () => Core.IsCurrent(transfer), async () =>
         {
-            using var target = new SnapshotWriteStream(this, transfer);
+            using var target = new TransferWriteStream(this, transfer);
             await write(target).ConfigureAwait(false);
             await target.CompleteAsync().ConfigureAwait(false);
         });
@@ -118,10 +126,8 @@ internal sealed class StateDriver<TState, TResult>(
         RunTransfer("LoadAsync", transfer.Id, () => Core.IsCurrent(transfer), async () =>
         {
             if (transfer.Offer is { } offer) CheckType(offer.StateType);
-            using var source = new SnapshotReadStream(this, transfer);
-            var loaded = await (hooks?.LoadAsync ?? TState.LoadAsync)(source, format).ConfigureAwait(false)
-                ?? throw new InvalidDataException("It returned null.");
-            await source.CopyToAsync(Stream.Null).ConfigureAwait(false);   // Only the end shows that the donor's Save has succeeded.
+            using var source = new TransferReadStream(this, transfer);
+            var loaded = await LoadStateAsync(source, format).ConfigureAwait(false);
             Feed(core =>
             {
                 if (!core.IsCurrent(transfer)) return;
@@ -129,6 +135,29 @@ internal sealed class StateDriver<TState, TResult>(
                 core.OnLoaded(transfer);
             });
         });
+
+    public override void LoadParked(ParkedLoad load) => RunInBackground(async disconnected =>
+    {
+        using var call = Parking.Load(load.Replica, disconnected);
+        using var source = new ParkingReadStream(call, () => Core.IsCurrent(load));
+        try
+        {
+            await StartOnOwnThread(() => LoadParkedAsync(load, source)).ConfigureAwait(false);
+        }
+        catch (Exception thrown)
+        {
+            Feed(core =>
+            {
+                if (!core.IsCurrent(load)) return;
+                core.Obstacle = source.Failure is { } broken ? Shorten($"Its parked copy could not be read: {broken.Message}")
+                    : throw new MembershipException(
+                        MembershipReason.Invalid,
+                        $"Its parked copy cannot be loaded. Run a version that can, or give the copy up with mbr state reset {ShortName}. "
+                        + thrown.Message, thrown);
+                core.OnParkedLoadFailed();
+            }, disconnected);
+        }
+    });
 
     public override void SetAge(TimeSpan age) => hooks?.ScheduleOf(_state).Age = age;
 
@@ -151,6 +180,31 @@ internal sealed class StateDriver<TState, TResult>(
 
     protected override long GetStartTimestamp(IReplicaWrite write) => ((PendingWrite<TResult>)write).StartedAt;
 
+    private static string Shorten(string obstacle) => obstacle[..Math.Min(obstacle.Length, ObstacleCharactersMax)];
+
+    private async Task<TState> LoadStateAsync(Stream source, int format)
+    {
+        var loaded = await (hooks?.LoadAsync ?? TState.LoadAsync)(source, format).ConfigureAwait(false)
+            ?? throw new InvalidDataException("It returned null.");
+        await source.CopyToAsync(Stream.Null).ConfigureAwait(false);   // Only the end shows that the snapshot is whole.
+        return loaded;
+    }
+
+    private async Task LoadParkedAsync(ParkedLoad load, ParkingReadStream source)
+    {
+        var offer = source.ReadOffer();
+        CheckType(offer.StateType);
+        var loaded = await LoadStateAsync(source, offer.Tail.Record.Format).ConfigureAwait(false);
+        var age = source.Age ?? (Renewal is null ? TimeSpan.Zero : UnknownCacheAge);
+        hooks?.ScheduleOf(loaded).Skip(age);
+        Feed(core =>
+        {
+            if (!core.IsCurrent(load)) return;
+            _state = loaded;
+            core.OnParkedLoaded(load, offer, age);
+        });
+    }
+
     // An application may rename its own class between two versions, so only the SDK's dictionary is told apart for certain.
     private void CheckType(string donorType)
     {
@@ -158,16 +212,14 @@ internal sealed class StateDriver<TState, TResult>(
         if (donorType == ownType) return;
         if (donorType == nameof(DictionaryState) || typeof(TState) == typeof(DictionaryState))
             throw new InvalidDataException($"The other replicas hold a {donorType}, and this one a {ownType}. Choose another name.");
-        Reporter.Warn($"State {Name} is a {donorType} in the other replicas and a {ownType} here. Both must apply the same commands.");
+        Reporter.Warn($"{Title} is a {donorType} in the other replicas and a {ownType} here. Both must apply the same commands.");
     }
 
-    // The application's method starts on a thread of its own, so it may use the stream's blocking methods.
-    private void RunTransfer(string method, TransferId id, Func<bool> isCurrent, Func<Task> run) => RunInBackground(async _ =>
+    private void RunTransfer(string method, TransferId id, Func<bool> isCurrent, Func<Task> run) => RunInBackground(async disconnected =>
     {
         try
         {
-            await Task.Factory.StartNew(run, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default).Unwrap()
-                .ConfigureAwait(false);
+            await StartOnOwnThread(run).ConfigureAwait(false);
         }
         catch (Exception thrown)
         {
@@ -177,9 +229,9 @@ internal sealed class StateDriver<TState, TResult>(
                 var failure = new MembershipException(MembershipReason.Invalid, $"{method} failed: {thrown.Message}", thrown);
                 if (!CanOutlast(failure)) throw failure;
                 Reporter.OnFailure($"The transfer of state {Name} will be repeated. {failure.Message}", thrown);
-                if (id.Newcomer == core.Self.Id) core.Obstacle = failure.Message[..Math.Min(failure.Message.Length, ObstacleCharactersMax)];
+                if (id.Newcomer == core.Self.Id) core.Obstacle = Shorten(failure.Message);
                 core.Abort(id);
-            });
+            }, disconnected);
         }
     });
 }

@@ -489,7 +489,8 @@ public sealed record ProblemKind(string Name, IReadOnlyList<ProblemSeverity> Lev
     public static readonly ProblemKind StateAwaitsReplicas = Define("state-awaits-replicas", [Critical], Harm.Outage,
         "replicated state {0} is down",
         "Applications wait for a [replicated state](../guide/shared-state.md) that only absent or frozen replicas hold.",
-        "Let one of those processes continue or reconnect. If they have ended for good, run `mbr state reset NAME`.");
+        "Let one of those processes continue or reconnect, and start every node, because one may have a parked copy. If the data is "
+        + "lost for good, run `mbr state reset NAME`.");
 
     public static readonly ProblemKind StateLacksReplicas = Define("state-lacks-replicas", [Warning], Harm.Outage,
         "replicated state {0} accepts no writes",

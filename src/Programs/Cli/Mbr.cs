@@ -112,7 +112,7 @@ internal static class Mbr
         root.Subcommands.Add(CreateCommandGroup(
             "checkpoint", "Read and write small values that survive a restart of all nodes.", CheckpointCommands.CreateAll(host)));
         root.Subcommands.Add(CreateCommandGroup(
-            "state", "Inspect the state that applications replicate in their memory.", StateCommands.CreateAll(host)));
+            "state", "Inspect and clear the state that applications replicate.", StateCommands.CreateAll(host)));
         root.Subcommands.Add(CreateCommandGroup(
             "service", "Register programs under the name of a service, and find its live instances.", ServiceRegisterCommand.Create(host),
             ServiceCommands.CreateListCommand(host), ServiceCommands.CreateWatchCommand(host)));

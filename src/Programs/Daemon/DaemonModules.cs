@@ -77,7 +77,8 @@ internal sealed class DaemonModules
         _membership = CreateMembershipApi(problems, slowClients, leaving);
         var checkpoints = new CheckpointApi(RingHost, node.QuorumFormatter, parts.Access.AccessControl, TimeProvider.System);
         var replicaFile = new WatchedReplicasFile(node.StateDirectory, WarnOfStateDirectory);
-        var replicas = new ReplicaExitMonitor(Self.Id, checkpoints.RequestAsync, replicaFile, Logger, TimeProvider.System);
+        var parked = new ParkedFileStore(node.StateDirectory, WarnOfStateDirectory).Open();
+        var replicas = new ReplicaExitMonitor(Self.Id, checkpoints.RequestAsync, replicaFile, parked, Logger, TimeProvider.System);
         _groups = CreateGroupApi(slowClients, fastPath, replicas, leaving);
         var stopGuards = new StopGuards(TimeProvider.System);
         var whatIf = new WhatIfApi(node, records.Resources) { GetConfigurationState = Driver.Inspect };
@@ -100,6 +101,7 @@ internal sealed class DaemonModules
             checkTrials,
             checkpoints,
             replicas,
+            .. CreateParkingModules(parked, checkpoints, leaving),
             _membership,
             new QuorumApi(RingHost, records.QuorumStates, node.QuorumFormatter, Incarnation),
             _groups,
@@ -180,6 +182,17 @@ internal sealed class DaemonModules
             slowClients)
         { FastPath = fastPath, OnJoining = replicas.OnJoining };
         return new GroupApi(services, leaving);
+    }
+
+    private IDaemonModule[] CreateParkingModules(ParkedFileStore store, CheckpointApi checkpoints, CancellationToken leaving)
+    {
+        var (node, messages, time) = (_parts.DaemonContext, _parts.Messages, TimeProvider.System);
+        var clock = ParkingClock.Create(time);
+        var exchange = new ParkedFileExchange(node, _parts.RingRecords.States, messages, store, clock, time);
+        var upkeep = new ParkedFileUpkeep(Self.Id, store, exchange, clock, messages, checkpoints.RequestAsync, Logger, time);
+        messages.Received += exchange.OnMessage;
+        messages.Received += upkeep.OnMessage;
+        return [upkeep, new ParkingApi(node, store, exchange, upkeep, clock, HandoverDriver.MayRestartAsync, time, leaving)];
     }
 
     private LostDaemonSearch CreateLostDaemonSearch()

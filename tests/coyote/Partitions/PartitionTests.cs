@@ -38,6 +38,10 @@ public sealed class PartitionTests(ITestOutputHelper output)
     public void Replicas_on_three_nodes() => _coyote.Verify(new Topology(NodeCount: 3) { HasReplicas = true }, iterations: 10);
 
     [Fact]
+    public void Replicas_that_stop_cleanly() =>
+        _coyote.Verify(new Topology(NodeCount: 3) { HasReplicas = true, HasCleanStops = true }, iterations: 10);
+
+    [Fact]
     public void Caches_on_three_nodes() =>
         _coyote.Verify(new Topology(NodeCount: 3) { HasReplicas = true, HasCaches = true }, iterations: 6);
 

@@ -24,6 +24,9 @@ internal sealed record Topology(int NodeCount)
     /// <summary>The state of the replicas is a cache, which each application also reads.</summary>
     public bool HasCaches { get; init; }
 
+    /// <summary>The applications with replicas also stop cleanly, and then retire or park.</summary>
+    public bool HasCleanStops { get; init; }
+
     public bool HasFenceDevices => IsFencedPair || HasSingleFailure;
 
     public int HostCount => NodeCount + (HasWitness ? 1 : 0);

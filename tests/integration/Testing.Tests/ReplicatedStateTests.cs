@@ -142,7 +142,7 @@ public sealed class ReplicatedStateTests : IAsyncLifetime
     }
 
     [Fact(Timeout = Limit)]
-    public async Task State_outlasts_all_daemons_but_not_its_last_replica()
+    public async Task State_outlasts_all_daemons_and_its_last_replica()
     {
         var first = await OpenAsync(1);
         await first.SetAsync("a", "1");
@@ -152,22 +152,86 @@ public sealed class ReplicatedStateTests : IAsyncLifetime
         Assert.True(await first.TryUpdateAsync("a", "2", "1"));
 
         await _cluster.Client(1).DisposeAsync();
-        var lost = new TaskCompletionSource<long>();
-        var second = await OpenAsync(2, new ReplicaOptions { OnStateLost = lost.SetResult });
+        _cluster.Crash(1);
+        await _cluster.SettleAsync();
+        var second = await OpenAsync(3);
 
-        Assert.Equal((2, 0), (await lost.Task, second.Count));
+        Assert.Equal((1, "2"), (second.Status.Generation, second["a"]));
         Assert.False((await Assert.ThrowsAsync<ReplicatedWriteException>(() => first.SetAsync("a", "3"))).IsIndeterminate);
     }
 
     [Fact(Timeout = Limit)]
-    public async Task Process_can_reopen_a_state_that_it_disposed_without_quorum()
+    public async Task Successor_waits_for_a_copy_that_was_parked_without_quorum()
     {
         var first = await OpenAsync(1);
+        await first.SetAsync("a", "1");
         _cluster.Partition([1], [2, 3]);
         await _cluster.SettleAsync();
         await first.DisposeAsync();
 
-        Assert.Equal(2, (await OpenAsync(2)).Status.Generation);
+        var waits = new TaskCompletionSource();
+        var opening = OpenAsync(
+            2, new() { OnStatusChanged = status => _ = status.Phase == ReplicaPhase.AwaitingReplicas && waits.TrySetResult() });
+        await waits.Task;
+        _cluster.Heal();
+        await _cluster.SettleAsync();
+
+        Assert.Equal("1", (await opening)["a"]);
+    }
+
+    [Fact(Timeout = Limit)]
+    public async Task State_that_no_daemon_could_park_is_reported_as_lost()
+    {
+        var first = await OpenAsync(1);
+        _cluster.Crash(1);
+        await first.DisposeAsync();
+        _cluster.Start(1);
+        await _cluster.SettleAsync();
+
+        var lost = new TaskCompletionSource<long>();
+        await OpenAsync(2, new ReplicaOptions { OnStateLost = lost.SetResult });
+
+        Assert.Equal(2, await lost.Task);
+    }
+
+    [Fact(Timeout = Limit)]
+    public async Task Successor_that_cannot_load_a_parked_copy_stops_and_leaves_it()
+    {
+        await using (var first = await _cluster.Client(1).ReplicateAsync<Forgetful, int>("cache")) await first.WriteAsync([1]);
+
+        var failure = await Assert.ThrowsAsync<MembershipException>(() => _cluster.Client(2).ReplicateAsync<Unloadable, int>("cache"));
+
+        Assert.Contains("mbr state reset cache. no such column", failure.Message, StringComparison.Ordinal);
+        Assert.Equal(1, (await _cluster.Client(3).ReplicateAsync<Forgetful, int>("cache")).Status.Generation);
+    }
+
+    [Fact(Timeout = Limit)]
+    public async Task Status_answers_while_the_application_blocks_the_replica()
+    {
+        var replica = await _cluster.Client(1).ReplicateAsync<Forgetful, int>("cache");
+        using var resume = new ManualResetEventSlim();
+        var blocking = Task.Run(() => replica.Read(_ => resume.Wait(Limit)));
+
+        await _cluster.WaitUntilAsync(() => replica.Status.Description.Contains("blocked by the application", StringComparison.Ordinal));
+
+        Assert.Equal((ReplicaPhase.Recovering, false), (replica.Status.Phase, replica.Status.IsListed));
+        resume.Set();
+        await blocking;
+    }
+
+    [Fact(Timeout = Limit)]
+    public async Task Options_of_a_replica_bind_to_the_configuration()
+    {
+        var builder = Host.CreateEmptyApplicationBuilder(null);
+        builder.Configuration["MinimumReplicas"] = "2";
+        builder.Services.AddReplicatedDictionary("cache", ValueCodec.Text).Configure<ReplicaOptions>("cache", builder.Configuration)
+            .UseTestCluster(_cluster, 1);
+        using var host = builder.Build();
+        var cache = host.Services.GetRequiredService<ReplicatedDictionary<string>>();
+
+        await cache.WaitUntilReadyAsync();
+
+        Assert.Equal(ReplicaPhase.TooFewReplicas, cache.Status.Phase);
     }
 
     [Fact(Timeout = Limit)]

@@ -12,6 +12,9 @@ internal interface IReplicaEffects
     /// <summary>Answered by <see cref="ReplicaCore.OnRecordRead"/> or <see cref="ReplicaCore.OnCheckpointFailed"/>.</summary>
     void ReadRecord();
 
+    /// <summary>Like <see cref="ReadRecord"/>, and then searches the daemons for parked copies of the listed replicas.</summary>
+    void ReadRecordAndSearch();
+
     /// <summary>
     /// Answered by <see cref="ReplicaCore.OnSwapped"/>, <see cref="ReplicaCore.OnConflict"/> or
     /// <see cref="ReplicaCore.OnCheckpointFailed"/>.
@@ -30,10 +33,13 @@ internal interface IReplicaEffects
     /// <summary>Builds a second state from <see cref="ReplicaCore.ReadChunk"/>, for <see cref="ReplicaCore.OnLoaded"/>.</summary>
     void Load(IncomingTransfer transfer, int format);
 
+    /// <summary>Answered by <see cref="ReplicaCore.OnParkedLoaded"/> or <see cref="ReplicaCore.OnParkedLoadFailed"/>.</summary>
+    void LoadParked(ParkedLoad load);
+
     /// <summary>Replaces the state with the empty one, and lets readers see that at once.</summary>
     void Clear();
 
-    /// <summary>Discards the state to save memory. A <see cref="Load"/> or a <see cref="Clear"/> precedes its next use.</summary>
+    /// <summary>Discards the state. A load or a <see cref="Clear"/> precedes its next use.</summary>
     void Release();
 
     /// <summary>Answered by <see cref="ReplicaCore.OnLeasesExpired"/> after <see cref="ReplicaLimits.LeaseWait"/>.</summary>

@@ -68,7 +68,8 @@ internal sealed partial class ReplicaCore
         .DistinctBy(static peer => peer.Id);
 
     /// <summary>Takes the checkpoint's record and version, with those of its replicas whose exit this host can prove.</summary>
-    public void OnRecordRead(ReplicaRecord record, ulong version, ReplicaId[] exited)
+    /// <param name="search">The result of a search that began after those exits, if the read included one.</param>
+    public void OnRecordRead(ReplicaRecord record, ulong version, ReplicaId[] exited, ParkedSearch? search)
     {
         EndCheckpointRequest();
         if (Known.Epoch != _knownAtRequest) return;   // A Begin has overtaken the answer.
@@ -78,12 +79,14 @@ internal sealed partial class ReplicaCore
             && (record.Epoch.Generation == _log.Epoch.Generation || record.Epoch.Generation.Founder == Self.Id);
         if (record.Lists(Self.Id) && !isOwnHistory)
         {
-            _isAwaitingCheckpoint = true;
-            effects.SwapRecord(record.Emptied(), version);
+            EmptyRecord(record, version);
             return;
         }
         Learn(record);
-        (_version, _exited, _isGenerationInDoubt) = (version, exited, false);
+        (_version, _search, _isGenerationInDoubt) = (version, search, false);
+
+        // A listed replica that has exited may have left the last copy on a disk (P2).
+        _exited = record.Lists(Self.Id) || search == ParkedSearch.None ? exited : [.. exited.Where(id => !record.Lists(id))];
         if (IsOnline && IsOrphaned) SendHeartbeat(wantsAnswer: false);
     }
 
@@ -107,11 +110,19 @@ internal sealed partial class ReplicaCore
     private void EndCheckpointRequest() =>
         (_isAwaitingCheckpoint, _hasCheckpointFailed, _proposal, _version, _isReviewDue) = (false, false, null, null, true);
 
+    private void EmptyRecord(ReplicaRecord record, ulong version)
+    {
+        _isAwaitingCheckpoint = true;
+        effects.SwapRecord(record.Emptied(), version);
+    }
+
     private void Learn(ReplicaRecord record)
     {
+        if (_parkedLoad is { } load && !record.Lists(load.Replica)) _parkedLoad = null;
         if (record.Epoch != Known.Epoch)
         {
-            _proposalRounds = _orphanedRounds = 0;
+            (_proposalRounds, _orphanedRounds, _search) = (0, 0, null);
+            if (record.IsCleared && HasCopy && _log.Epoch.Number < record.Epoch.Number) ReleaseCopy();
 
             // The list passed over this newcomer and took no other, so it has diverged or is too slow. It must not reload in a tight loop.
             if (_isFollowing && !_log.Record.Lists(Self.Id) && record.Replicas.SequenceEqual(_log.Record.Replicas))
@@ -153,13 +164,14 @@ internal sealed partial class ReplicaCore
     {
         _isReviewDue = false;
         if (!IsOnline || _isAwaitingCheckpoint || _isWaitingForTick || IsSettled) return;
-        if (_version is not { } version)
+        if (_version is not { } version || (_search is null && NeedsSearch))
         {
             (_isAwaitingCheckpoint, _knownAtRequest) = (true, Known.Epoch);
-            effects.ReadRecord();
+            if (NeedsSearch) effects.ReadRecordAndSearch();
+            else effects.ReadRecord();
         }
         else if (Known.Lists(Self.Id)) ProposeEpoch(version);
-        else if (IsOrphaned) ProposeGeneration(version);
+        else if (IsOrphaned) Succeed(version);
         else if (Known.Replicas.Length > 0 && Known.Replicas.All(IsPresent)) AskForState();
     }
 

@@ -58,19 +58,19 @@ internal sealed partial class ReplicaCore
                 MembershipReason.Unsupported,
                 $"The replica in {unsupported.Process} has an SDK before 0.3.0. Run all replicas on SDK 0.3.0 first, then on this one.");
         }
-        if (Self.Format < Known.Format)
-        {
-            if (HasState) return;   // The copy may yet be the newest, if the newer programs are rolled back.
-            throw new MembershipException(
-                MembershipReason.Unsupported,
-                $"The state has format {Known.Format}, and this program reads formats up to {Self.Format}. Run a newer version.");
-        }
-        if (_incoming is not null || (_isFollowing && _log.Epoch == Known.Epoch) || _reloadDelayRounds > 0) return;
+        if (!CanReadFormat() || _incoming is not null || (_isFollowing && _log.Epoch == Known.Epoch) || _reloadDelayRounds > 0) return;
         StopFollowing();
         _incoming = new IncomingTransfer(new TransferId(Self.Id, ++_lastTransferNumber), Known.Epoch, Known.Replicas[0].Id);
         bool canCatchUp = HasCopy && !_hasDiverged && _log.Epoch.Generation == Known.Epoch.Generation;
         effects.Multicast(new ReplicaMessage.Ask(_lastTransferNumber, Known.Epoch) { Committed = canCatchUp ? _log.Committed : null });
     }
+
+    /// <summary>Ends a replica that is too old, unless its copy may yet be the newest because the newer programs are rolled back.</summary>
+    private bool CanReadFormat() => Self.Format >= Known.Format || HasState
+        ? Self.Format >= Known.Format
+        : throw new MembershipException(
+            MembershipReason.Unsupported,
+            $"The state has format {Known.Format}, and this program reads formats up to {Self.Format}. Run a newer version.");
 
     private void OnTransferMessage(Member sender, ReplicaId from, ReplicaMessage message)
     {
@@ -138,14 +138,16 @@ internal sealed partial class ReplicaCore
         // A proposal that is under way could still list this replica for its earlier confirmations, unless they are outdated.
         bool mayBeListed = _log.Epoch.Generation == transfer.Epoch.Generation && _confirmedMax >= offer.Tail.Committed
             && (!offer.IsEstablished || offer.Tail.Record.Epoch == _log.Epoch);
-        if (!policy.KeepsCopy && HasCopy && !mayBeListed)
-        {
-            _isReleased = true;
-            _history.Restart(0);
-            policy.Reads?.OnEnded();
-            effects.Release();
-        }
+        if (!policy.KeepsCopy && HasCopy && !mayBeListed) ReleaseCopy();
         effects.Load(transfer, offer.Tail.Record.Format);
+    }
+
+    private void ReleaseCopy()
+    {
+        (_isReleased, _predecessors) = (true, []);
+        _history.Restart(0);
+        policy.Reads?.OnEnded();
+        effects.Release();
     }
 
     private void OnChunk(IncomingTransfer transfer, ReplicaMessage.Chunk chunk)

@@ -1,15 +1,15 @@
 namespace Membership.Client.Replicas;
 
-/// <summary>One replica's protocol, without I/O. The rules R1 to R12 are in docs/internals/protocol/replicated-state.md.</summary>
+/// <summary>One replica's protocol, without I/O. Its rules are in docs/internals/protocol/replicated-state.md.</summary>
 /// <remarks>
-/// Single-threaded. Call <see cref="Flush"/> after each input or run of inputs. This file orders and commits writes; the other two
-/// change the epoch and transfer the state. An exception from an input ends the replica.
+/// Single-threaded. Call <see cref="Flush"/> after each input or run of inputs. This file orders and commits writes; the others
+/// change the epoch, transfer the state and take over a parked copy. An exception from an input ends the replica.
 /// </remarks>
 internal sealed partial class ReplicaCore(ReplicaEntry self, ReplicaPolicy policy, IReplicaEffects effects)
 {
     private readonly ReplicaRoster _roster = new();
-    private readonly BatchHistory _history = new(policy.HistoryBytes);
     private readonly LagMonitor _lag = new(self.Id);
+    private BatchHistory _history = new(policy.HistoryBytes);
     private ReplicaLog _log = new(new LogTail(ReplicaRecord.None, 0, []));
     private ExceptionLedger _exceptions = new(new ExceptionReport(0, 0, 0, []));
     private bool _isConnected;
@@ -38,7 +38,7 @@ internal sealed partial class ReplicaCore(ReplicaEntry self, ReplicaPolicy polic
     /// <summary>Why the last transfer to this replica failed, or an empty text.</summary>
     public string Obstacle { get; set; } = "";
 
-    public WriteQueue Writes { get; } = new(self.Id);
+    public WriteQueue Writes { get; private init; } = new(self.Id);
 
     /// <summary>The record of the epoch to which this replica's copy belongs.</summary>
     public ReplicaRecord Followed => _log.Record;
@@ -62,10 +62,10 @@ internal sealed partial class ReplicaCore(ReplicaEntry self, ReplicaPolicy polic
         : IsEstablished ? (_log.HasEnoughReplicas ? ReplicaPhase.Active : ReplicaPhase.TooFewReplicas)
         : _hasCheckpointFailed ? ReplicaPhase.AwaitingCheckpoints
         : Known.Lists(Self.Id) ? ReplicaPhase.Recovering
-        : IsOrphaned && Awaited.Any() ? ReplicaPhase.AwaitingReplicas
+        : IsOrphaned && !HasParkedCopyInReach && Awaited.Any() ? ReplicaPhase.AwaitingReplicas
         : Self.Format < Known.Format ? ReplicaPhase.Outdated
         : Known.IsTooSlow(Self.Id) ? ReplicaPhase.TooSlow
-        : Known.Replicas.Length == ReplicaLimits.ReplicasMax ? ReplicaPhase.TooManyReplicas
+        : Known.Replicas.Length == ReplicaLimits.ReplicasMax && !IsOrphaned ? ReplicaPhase.TooManyReplicas
         : ReplicaPhase.Loading;
 
     private bool MayConfirm =>
@@ -234,7 +234,7 @@ internal sealed partial class ReplicaCore(ReplicaEntry self, ReplicaPolicy polic
         _roster.OnRound();
         _lag.OnRound();
         _stalledRounds = AwaitsConfirmation && !_awaitsLeases ? _stalledRounds + 1 : 0;
-        _orphanedRounds = IsOrphaned ? _orphanedRounds + 1 : 0;
+        _orphanedRounds = IsOrphaned && !MayBeParked ? _orphanedRounds + 1 : 0;
         _formatRounds = IsListed && CanRaiseFormat ? _formatRounds + 1 : 0;
         _proposalRounds = NeedsEpoch ? _proposalRounds + 1 : 0;
         _graceRounds = Math.Max(0, _graceRounds - 1);
@@ -248,7 +248,10 @@ internal sealed partial class ReplicaCore(ReplicaEntry self, ReplicaPolicy polic
             var batch = _log.CommitNext();
             var own = Writes.OnCommitted(batch);
             var commands = new ReplicaDecoder(batch.Commands);
+            bool wasParked = _parkedBatches.Count > 0 && _parkedBatches.Remove((batch.Writer, batch.Number));
+            if (wasParked) effects.SetAge(_parkedFor);
             for (int index = 0; !commands.IsAtEnd; index++) _exceptions.OnApplied(!effects.Apply(commands.Bytes(), own?[index]));
+            if (wasParked) effects.SetAge(TimeSpan.Zero);
             _stalledRounds = 0;
             _history.Add(batch, _ticks, _outgoing);
         }
@@ -261,6 +264,7 @@ internal sealed partial class ReplicaCore(ReplicaEntry self, ReplicaPolicy polic
         (_log, _exceptions) = (new ReplicaLog(tail), new ExceptionLedger(exceptions));
         (_isFollowing, _isProgressInFlight, _stalledRounds, _proposalRounds) = (true, false, 0, 0);
         _isBatchInFlight = _owesConfirmation = false;
+        (_predecessors, _parkedLoad) = ([], null);
         _awaitsLeases = tail.Record.AwaitsLeases && tail.Record.Lists(Self.Id);
         if (_awaitsLeases) effects.AwaitLeases(_log.Epoch);
         policy.Reads?.OnFollowing(tail, _exceptions.IsInDoubt, keepsLease);

@@ -22,10 +22,11 @@ internal sealed class ExpirySchedule(TimeProvider time)
 
     private readonly SortedSet<Expiry> _expiries = new(ByDeadline);
     private readonly long _origin = time.GetTimestamp();
+    private TimeSpan _skipped;
     private Task _removal = Task.CompletedTask;
 
     /// <summary>The time on the scale of the deadlines. Any thread may read it.</summary>
-    public TimeSpan Now => time.GetElapsedTime(_origin);
+    public TimeSpan Now => time.GetElapsedTime(_origin) + _skipped;
 
     /// <summary>How long ago the command that is being applied was committed. Zero unless the replica is catching up.</summary>
     public TimeSpan Age { get; set; }
@@ -35,6 +36,9 @@ internal sealed class ExpirySchedule(TimeProvider time)
     {
         for (var reader = new CommandReader(command[1..]); !reader.Rest.IsEmpty;) expire(reader.Bytes(), reader.Number());
     }
+
+    /// <summary>Ages all entries by the time for which their snapshot was parked. Call it before any reader has the state.</summary>
+    public void Skip(TimeSpan age) => _skipped += age;
 
     /// <summary>Converts a duration of a command or a snapshot. <see cref="TimeSpan.MaxValue"/> stands for never, in both.</summary>
     public TimeSpan ToDeadline(TimeSpan lifetime)

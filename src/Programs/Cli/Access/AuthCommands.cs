@@ -36,6 +36,7 @@ internal static class AuthCommands
         ["state list"] = "CheckpointService/ListCheckpoints",
         ["state show"] = "CheckpointService/GetCheckpoint",
         ["state reset"] = "CheckpointService/PutCheckpoint",
+        ["state clear"] = "CheckpointService/PutCheckpoint",
         ["resource list"] = "ResourceService/GetResources",
         ["resource show"] = "ResourceService/GetResources",
         ["resource move"] = "ResourceService/ActOnResource",

@@ -11,6 +11,9 @@ namespace Membership.Cli.Checkpoints;
 internal static class CheckpointCommands
 {
     private const int ListedCharactersMax = 40;
+    private const string KeyRingPrefix = "@secret/keys/";
+    private const string KeyDeletionQuestion =
+        "This is a Data Protection key. Without it, its users are logged out, and what it has encrypted is lost. Delete it?";
 
     public static Command[] CreateAll(CliHost host) =>
         [CreateList(host), CreateGet(host), CreatePut(host), CreateDelete(host), PruneCommand.Create(host), CreateAcceptLoss(host)];
@@ -61,11 +64,14 @@ internal static class CheckpointCommands
     private static Command CreateDelete(CliHost host)
     {
         var (name, version, token) = (CreateNameArgument(), CreateVersionOption(), CreateTokenOption());
-        return new Command("delete", "Delete a checkpoint. Exits 4 if it does not exist.") { name, version, token }
+        var yes = new Option<bool>("--yes") { Description = "Delete a Data Protection key without asking for confirmation." };
+        return new Command("delete", "Delete a checkpoint. Exits 4 if it does not exist.") { name, version, token, yes }
             .WithClient(host, async (context, parse, daemon, cancellationToken) =>
             {
                 var found = await RequireAsync(daemon, parse.GetRequiredValue(name), cancellationToken);
                 ReplicaLists.ThrowIfReplicasAreListed(found);
+                if (found.Name.StartsWith(KeyRingPrefix, StringComparison.Ordinal) && !parse.GetValue(yes))
+                    await Prompt.RequireConfirmationAsync(context, KeyDeletionQuestion, cancellationToken);
                 await daemon.Checkpoints.DeleteAsync(
                     found.Name, parse.GetValue(version) ?? found.Version, parse.GetValue(token), cancellationToken);
                 context.WriteResult(() => new CheckpointDeletionJson(found.Name), $"deleted {found.Name}");

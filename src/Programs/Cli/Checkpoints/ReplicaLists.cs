@@ -9,7 +9,7 @@ internal static class ReplicaLists
     /// <summary>Keeps <c>mbr checkpoint</c> from replacing a list of replicas, after which an empty one could win.</summary>
     public static void ThrowIfReplicasAreListed(Checkpoint? checkpoint)
     {
-        if (checkpoint is not null && ReplicaNames.IsReserved(checkpoint.Name) && TryParse(checkpoint) is { Replicas.Length: > 0 })
+        if (checkpoint is not null && ReplicaNames.IsReserved(checkpoint.Name) && TryParse(checkpoint)?.Holders.Any() is true)
             throw new CliException(ErrorCatalogue.StateListsReplicas, ("name", ReplicaNames.GetShortName(checkpoint.Name)));
     }
 

@@ -4,15 +4,19 @@ using Membership.Cli.Services;
 using Membership.Client;
 using Membership.Client.Replicas;
 using Membership.Text;
+using Membership.V1;
 
 namespace Membership.Cli.States;
 
-/// <summary><c>mbr state</c>: shows the replicas of applications' replicated state, and gives up those that have ended.</summary>
+/// <summary><c>mbr state</c>: shows the replicas of applications' replicated state, and gives up or clears their data.</summary>
 internal static class StateCommands
 {
     private const int ShownCharactersMax = 2000;
 
-    public static Command[] CreateAll(CliHost host) => [CreateList(host), CreateShow(host), CreateReset(host)];
+    public static Command[] CreateAll(CliHost host) => [CreateList(host), CreateShow(host), CreateReset(host), CreateClear(host)];
+
+    public static ReplicaRecord Parse(Checkpoint? checkpoint) =>
+        ReplicaLists.TryParse(checkpoint) ?? throw new CliException(ErrorCatalogue.StateUnreadable, ("checkpoint", $"{checkpoint?.Name}"));
 
     private static Command CreateList(CliHost host) =>
         new Command("list", "List the replicated states, and what they wait for.").WithClient(host, async (context, _, daemon, token) =>
@@ -54,8 +58,8 @@ internal static class StateCommands
         var (name, yes) = (CreateNameArgument(), new Option<bool>("--yes") { Description = "Do not ask for confirmation." });
         return new Command(
             "reset",
-            "Give up the listed replicas of a state when all are absent. Writes that only they hold are lost, and the newest copy "
-            + "present starts a new generation.") { name, yes }
+            "Give up the listed replicas of a state when all are absent or parked. Writes that only they hold are lost, and the newest "
+            + "copy present starts a new generation.") { name, yes }
             .WithClient(host, async (context, parse, daemon, cancellationToken) =>
             {
                 var fullName = ReplicaNames.GetFullName(parse.GetRequiredValue(name));
@@ -65,8 +69,10 @@ internal static class StateCommands
                 var record = Parse(checkpoint);
                 if (checkpoint is not null && record.Holders.Any())
                 {
-                    if (!parse.GetValue(yes))
-                        await Prompt.RequireConfirmationAsync(context, $"Give up the data of state {state.Name}?", cancellationToken);
+                    var question = state.Replicas.Any(static replica => replica.ParkedOn.Count > 0)
+                        ? $"State {state.Name} is parked, and its next replica would continue with all its data. Delete that copy?"
+                        : $"Give up the data of state {state.Name}?";
+                    if (!parse.GetValue(yes)) await Prompt.RequireConfirmationAsync(context, question, cancellationToken);
 
                     // A replica that has returned in the meantime has changed the version.
                     await daemon.Checkpoints.PutAsync(
@@ -76,6 +82,21 @@ internal static class StateCommands
                 context.WriteResult(
                     () => new ReplicatedStateResetJson(state.Name, record.Holders.Count()),
                     $"{state.Name} lists no replica now; the next one starts a new generation");
+            });
+    }
+
+    private static Command CreateClear(CliHost host)
+    {
+        var (name, yes) = (CreateNameArgument(), new Option<bool>("--yes") { Description = "Do not ask for confirmation." });
+        return new Command("clear", "Empty a state or a cache, also while its replicas run. All its data is lost.") { name, yes }
+            .WithClient(host, async (context, parse, daemon, cancellationToken) =>
+            {
+                var fullName = ReplicaNames.GetFullName(parse.GetRequiredValue(name));
+                var (state, _) = await RequireAsync(daemon, fullName, cancellationToken);
+                if (!parse.GetValue(yes))
+                    await Prompt.RequireConfirmationAsync(context, $"Delete all data of state {state.Name}?", cancellationToken);
+                await StateClearing.ClearAsync(daemon, fullName, cancellationToken);
+                context.WriteResult(() => new ReplicatedStateResetJson(state.Name, state.Replicas.Count), $"cleared {state.Name}");
             });
     }
 
@@ -101,11 +122,26 @@ internal static class StateCommands
     {
         var members = await daemon.GetMemberProcessesAsync(fullName, cancellationToken);
         var name = ReplicaNames.GetShortName(fullName);
-        return ReplicatedStateJson.From(name, record, [.. members.Values.OfType<ClientProcess>()], obstacles);
+        List<ClientProcess> processes = [.. members.Values.OfType<ClientProcess>()];
+        var isAnyAbsent = record.Replicas.Any(replica => processes.TrueForAll(each => each.Label != ReplicaNames.GetLabel(replica.Id)));
+        var parked = isAnyAbsent ? await ListParkedAsync(daemon, fullName, cancellationToken) : [];
+        return ReplicatedStateJson.From(name, record, processes, parked, obstacles);
     }
 
-    private static ReplicaRecord Parse(Checkpoint? checkpoint) =>
-        ReplicaLists.TryParse(checkpoint) ?? throw new CliException(ErrorCatalogue.StateUnreadable, ("checkpoint", $"{checkpoint?.Name}"));
+    private static async Task<IReadOnlyList<ParkedCopy>> ListParkedAsync(
+        MembershipClient daemon, string fullName, CancellationToken cancellationToken)
+    {
+        try
+        {
+            var request = new ListParkedCopiesRequest { State = fullName };
+            return (await daemon.CallAsync(
+                "Listing parked copies", call => daemon.RawParkingService.ListParkedCopiesAsync(request, call), cancellationToken)).Copies;
+        }
+        catch (MembershipException failure) when (failure.Reason == MembershipReason.Unsupported)
+        {
+            return [];   // No daemon parks while one is too old for it.
+        }
+    }
 
     private static Screen DrawList(List<ReplicatedStateJson> states, Terminal terminal)
     {
@@ -122,12 +158,13 @@ internal static class StateCommands
 
     private static Screen DrawReplicas(ReplicatedStateJson state, Terminal terminal)
     {
-        var table = new Table("HOST", "PID", "LISTED", "CONNECTED");
+        var table = new Table("HOST", "PID", "LISTED", "CONNECTED", "ID");
         foreach (var replica in state.Replicas)
             table.AddRow(
                 Escape(replica.Host), new StyledSpan($"{replica.Pid}"),
                 new StyledSpan(replica.Listed ? "yes" : replica.TooSlow ? "too slow" : replica.Reserve ? "reserve" : "no"),
-                new StyledSpan(replica.Connected ? "yes" : "no"));
+                Escape(replica.Connected ? "yes" : replica.ParkedOn.Count > 0 ? $"parked on {string.Join(", ", replica.ParkedOn)}" : "no"),
+                Escape(replica.Id));
         var screen = table.ToScreen(terminal);
         screen.AddLine(Escape($"{state.Name}: {state.Status}, generation {state.Generation}, format {state.Format}"));
         foreach (var wait in state.Waits) screen.AddLine(Escape(wait));

@@ -18,7 +18,7 @@ internal static class TransferObstacles
         {
             await foreach (var update in daemon.WatchGroupAsync(group, null, limit.Token))
             {
-                if (update is GroupUpdate.Message message && TryDecode(message.Payload.Span) is { Obstacle.Length: > 0 } heartbeat)
+                if (TryDecode(update) is ReplicaMessage.Heartbeat { Obstacle.Length: > 0 } heartbeat)
                     obstacles.Add($"The last transfer to {heartbeat.Sender.Process} has failed. {heartbeat.Obstacle}");
             }
         }
@@ -30,11 +30,11 @@ internal static class TransferObstacles
         return obstacles;
     }
 
-    private static ReplicaMessage.Heartbeat? TryDecode(ReadOnlySpan<byte> payload)
+    public static ReplicaMessage? TryDecode(GroupUpdate update)
     {
         try
         {
-            return ReplicaMessage.Decode(payload, default).Message as ReplicaMessage.Heartbeat;
+            return update is GroupUpdate.Message message ? ReplicaMessage.Decode(message.Payload.Span, default).Message : null;
         }
         catch (InvalidDataException)
         {

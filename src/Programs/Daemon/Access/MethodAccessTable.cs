@@ -61,7 +61,7 @@ internal sealed class MethodAccessTable
             HistoryReflection.Descriptor, LocksReflection.Descriptor, MembershipReflection.Descriptor, NodeReflection.Descriptor,
             ProblemsReflection.Descriptor, QuorumReflection.Descriptor, ResourcesReflection.Descriptor, WhatifReflection.Descriptor,
             WitnessReflection.Descriptor, ConfigurationReflection.Descriptor, LoginReflection.Descriptor, CheckpointsReflection.Descriptor,
-            AlertsReflection.Descriptor,
+            AlertsReflection.Descriptor, ParkingReflection.Descriptor,
         }
             .SelectMany(static file => file.Services).OrderBy(static service => service.FullName, StringComparer.Ordinal),
     ];

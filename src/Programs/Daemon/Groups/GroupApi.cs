@@ -209,6 +209,7 @@ internal sealed class GroupApi(GroupClientDependencies services, CancellationTok
                 foreach (var group in groups.TakeLast(RetainedGroups.RetainedGroupsMax)) _retainedGroups.Retain(loop, group);
             }
             services.Router.EndSession(session.Id);
+            if (leaving.IsCancellationRequested) loop.Node.LeaveCacheGroups(loop.Now, loop);
             loop.Node.EndSession(loop.Now, session.Id, loop);
         });
         return groups;

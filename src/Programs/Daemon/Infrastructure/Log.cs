@@ -277,4 +277,11 @@ internal static partial class Log
 
     [LoggerMessage(EventId = 6090, Level = LogLevel.Information, Message = "{Process} has exited, so state {State} no longer waits for it")]
     public static partial void ReplicaExited(ILogger logger, string process, string state);
+
+    [LoggerMessage(EventId = 6091, Level = LogLevel.Information, Message = "Parked state {State}: {Bytes} bytes in {ElapsedMs} ms")]
+    public static partial void CopyParked(ILogger logger, string state, long bytes, long elapsedMs);
+
+    [LoggerMessage(EventId = 6092, Level = LogLevel.Warning, Message =
+        "This node keeps no second copy of the parked state {State}, and its holder will ask again: {Cause}")]
+    public static partial void ParkedCopyNotFetched(ILogger logger, string state, string cause);
 }

@@ -25,8 +25,8 @@ internal static class ReplicatedStateProblems
                 yield return new Problem(
                     ProblemKind.StateAwaitsReplicas, name,
                     $"State {name} is down, because only absent or frozen replicas hold it: {processes}.",
-                    "Let one of them continue or reconnect. If they have ended for good, give up their data with "
-                    + $"`mbr state reset {Printable.QuoteForShell(name)}`.")
+                    "Let one of them continue or reconnect, and start every node, because one may have a parked copy. If the data is "
+                    + $"lost for good, give it up with `mbr state reset {Printable.QuoteForShell(name)}`.")
                 { SuggestedCommand = $"mbr state show {Printable.QuoteForShell(name)}", ListedAfter = ListedAfter };
             }
             else if (present > 0 && present < record.Minimum)

@@ -11,8 +11,8 @@ namespace Membership.Daemon.Replicas;
 /// <summary>Removes a local replica from its state's record once its process has exited, as it would have done itself (R7).</summary>
 /// <param name="request">Submits a request to the checkpoints.</param>
 internal sealed class ReplicaExitMonitor(
-    NodeId self, Func<CheckpointRequest, CancellationToken, Task<CheckpointResult>> request, WatchedReplicasFile file, ILogger logger,
-    TimeProvider time) : IDaemonModule
+    NodeId self, Func<CheckpointRequest, CancellationToken, Task<CheckpointResult>> request, WatchedReplicasFile file, ParkedFileStore parked,
+    ILogger logger, TimeProvider time) : IDaemonModule
 {
     /// <summary>Further replicas are not watched, like remote ones.</summary>
     private const int WatchedMax = 4096;
@@ -28,6 +28,13 @@ internal sealed class ReplicaExitMonitor(
     private readonly Dictionary<WatchedReplica, Watch> _watches = [];
 
     public IEnumerable<Task> Start(CancellationToken cancellationToken) => [RunAsync(cancellationToken)];
+
+    public static CheckpointRequest CreateRemoval(CheckpointEntry stored, ReplicaRecord record, ReplicaId replica) =>
+        new(CheckpointAction.Put, stored.Name)
+        {
+            Value = record.Without(replica).ToBytes(paddedTo: stored.Value.Length),
+            ExpectedVersion = stored.Version,
+        };
 
     /// <summary>Begins to watch a client that joins a group, if it is a replica. Returns what to call when its session ends.</summary>
     /// <param name="peer">The id of the process at the Unix socket, or 0.</param>
@@ -81,6 +88,10 @@ internal sealed class ReplicaExitMonitor(
         foreach (var (replica, watch) in absent)
         {
             var (hasExited, absentFor) = (replica.Processes.HaveExited, time.GetElapsedTime(watch.Since));
+
+            // A replica that has parked its copy must stay listed, also if this node loses its file (P2).
+            if (parked.Pending.Any(each => ReplicaNames.GetLabel(each.Replica) == replica.Label)) continue;
+            if (parked.Files.Any(each => ReplicaNames.GetLabel(each.Replica) == replica.Label) && _watches.Remove(replica)) continue;
             if (absentFor < (hasExited ? watch.NextReading : Memory)) continue;
             var read = await request(new CheckpointRequest(CheckpointAction.Get, replica.Name), cancellationToken);
             if (read.Outcome != CheckpointOutcome.Done) return;
@@ -98,12 +109,7 @@ internal sealed class ReplicaExitMonitor(
     // After a conflict or a failure, the next scan reads the record again.
     private async Task RemoveAsync(CheckpointEntry stored, ReplicaRecord record, ReplicaEntry entry, CancellationToken cancellationToken)
     {
-        var swap = new CheckpointRequest(CheckpointAction.Put, stored.Name)
-        {
-            Value = record.Without(entry.Id).ToBytes(paddedTo: stored.Value.Length),
-            ExpectedVersion = stored.Version,
-        };
-        if ((await request(swap, cancellationToken)).Outcome != CheckpointOutcome.Done) return;
+        if ((await request(CreateRemoval(stored, record, entry.Id), cancellationToken)).Outcome != CheckpointOutcome.Done) return;
         var (state, process) = (ReplicaNames.GetShortName(stored.Name), Printable.Escape(entry.Process.ToString()));
         Log.ReplicaExited(logger, process, state);
     }

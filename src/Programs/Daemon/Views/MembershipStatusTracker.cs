@@ -56,6 +56,8 @@ internal sealed class MembershipStatusTracker(NodeId self)
     public bool WasLastMember(NodeId node, IncarnationId incarnation) =>
         _lastIncarnations.TryGetValue(node, out var last) && last == incarnation.ShortId;
 
+    public bool HasBeenMember(NodeId node) => _lastIncarnations.ContainsKey(node);
+
     /// <summary>The state of a node and the time at which it entered that state.</summary>
     public (NodeMembershipState Standing, Instant Since) this[NodeId node] => _states.GetValueOrDefault(node);
 

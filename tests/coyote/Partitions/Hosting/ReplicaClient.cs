@@ -20,6 +20,7 @@ internal sealed class ReplicaClient(NodeActor host)
 
     private readonly Queue<Action<ModelReplica>> _answers = new();
     private ModelReplica? _replica;
+    private ModelDeparture? _departure;
     private RecordRequest? _request;
     private Instant _renewAt;
     private GroupMember? _self;
@@ -44,6 +45,7 @@ internal sealed class ReplicaClient(NodeActor host)
         if (_replica is { } dead) Report(history => history.OnDeath(dead.Id));
         (_replica, _request, _earlierWrites) = (null, null, 0);
         _answers.Clear();
+        Park();
     }
 
     public void Disconnect()
@@ -51,6 +53,7 @@ internal sealed class ReplicaClient(NodeActor host)
         if (_request is not null) _answers.Enqueue(static replica => replica.Feed(static core => core.OnCheckpointFailed()));
         (_self, _isJoined, _request) = (null, false, null);
         _replica?.Interrupt();
+        Park();
     }
 
     public void OnChange(GroupChange change)
@@ -58,7 +61,7 @@ internal sealed class ReplicaClient(NodeActor host)
         if (_self is not { } self || !change.Members.Contains(self)) return;
         _isJoined = true;
         Member[] members = [.. change.Members.Select(ToMember)], left = [.. change.Left.Select(ToMember)];
-        _replica?.Inbox.Enqueue(core => core.OnMembersChanged(ToMember(self), members, left));
+        _replica?.OnMembersChanged(ToMember(self), members, left);
     }
 
     public void OnMessage(GroupMember sender, ReadOnlySpan<byte> payload)
@@ -96,8 +99,10 @@ internal sealed class ReplicaClient(NodeActor host)
 
     private static Member ToMember(GroupMember member) => new(member.Node.Value, member.Pid, member.Session);
 
+    private ReplicaId CreateId() => new(-(((host.Host + 1) * IdsPerHost) + ++_processCount));
+
     private ModelReplica CreateReplica() => new(
-        new ReplicaEntry(new ReplicaId(-(((host.Host + 1) * IdsPerHost) + ++_processCount)), 1, 1, new(host.Name, 0)),
+        new ReplicaEntry(CreateId(), 1, 1, new(host.Name, 0)),
         new ReplicaPolicy { HistoryBytes = HistoryBytes }, host.Topology.HasCaches, () => Milliseconds, Report);
 
     private void RenewLease(NodeDriver daemon, ModelReader reader)
@@ -117,7 +122,10 @@ internal sealed class ReplicaClient(NodeActor host)
 
     private void ChooseFault(NodeDriver daemon)
     {
-        if (host.Choose(null, null, null, null, null, "freezes", "freezes", "disconnects", "kills", "spoils") is not { } fault) return;
+        var fault = host.Topology.HasCleanStops
+            ? host.Choose(null, "freezes", "disconnects", "kills", "stops", "stops", "stops", "suspends")
+            : host.Choose(null, null, null, null, null, "freezes", "freezes", "disconnects", "kills", "spoils");
+        if (fault is null) return;
         host.Log($"{fault} its replica");
         _replica?.IsFlaky = fault == "spoils";
         if (fault == "spoils") return;
@@ -125,7 +133,49 @@ internal sealed class ReplicaClient(NodeActor host)
         if (fault == "freezes") return;
         if (_self is { } self) daemon.Node.EndSession(host.Now, self.Session, daemon);
         Disconnect();
-        if (fault == "kills") Kill();
+        var departure = fault == "stops" ? _replica?.Stop()
+            : fault == "suspends" && _replica is { Core.HasCopy: true } ? _replica.Suspend(CreateId())
+            : null;
+        if (fault is "kills" or "stops") Kill();
+        if (departure is null) return;
+        _answers.Clear();
+        Retire(daemon, _departure = departure);
+    }
+
+    /// <summary>Retires a withdrawn replica if it may. After any other outcome, it parks.</summary>
+    private void Retire(NodeDriver daemon, ModelDeparture departure)
+    {
+        var (withdrawal, record) = (departure.Withdrawal, ReplicaRecord.None);
+        if (withdrawal.IsOnline) daemon.Node.RequestCheckpoint(host.Now, new CheckpointRequest(CheckpointAction.Get, Name), OnRead, daemon);
+        else Park();
+
+        void OnRead(CheckpointResult result) => _answers.Enqueue(_ =>
+        {
+            if (_departure != departure) return;
+            if (result is { Outcome: CheckpointOutcome.Done, Entries: [var entry] }
+                && withdrawal.MayRetire(record = ReplicaRecord.Parse(entry.Value, entry.MayBeStale)))
+            {
+                var put = new CheckpointRequest(CheckpointAction.Put, Name)
+                {
+                    Value = record.Without(withdrawal.Id).ToBytes(),
+                    ExpectedVersion = entry.Version,
+                };
+                daemon.Node.RequestCheckpoint(host.Now, put, OnWritten, daemon);
+            }
+            else Park();
+        });
+
+        void OnWritten(CheckpointResult result)
+        {
+            if (result.Outcome == CheckpointOutcome.Done) Report(history => history.LastCopies.OnRetired(departure, record));
+            if (_departure == departure) Park();
+        }
+    }
+
+    private void Park()
+    {
+        if (_departure is { } departure) Report(history => history.LastCopies.OnParked(departure));
+        _departure = null;
     }
 
     private void Join(NodeDriver daemon)
@@ -165,11 +215,12 @@ internal sealed class ReplicaClient(NodeActor host)
         {
             if (!ReferenceEquals(_request, request)) return;
             _request = null;
+            var seesAllNodes = daemon.Node.View?.Members.Count == host.Topology.NodeCount;
             if (result.Outcome == CheckpointOutcome.Done) _replica?.OnStored(request);
             _answers.Enqueue(result.Outcome switch
             {
-                CheckpointOutcome.Done when request.Record is null => replica =>
-                    replica.OnRecordRead(result.Entries is [var entry] ? new Checkpoint(Name, entry.Value, entry.Version, 0) : null),
+                CheckpointOutcome.Done when request.Record is null => replica => replica.OnRecordRead(
+                    request, result.Entries is [var entry] ? new Checkpoint(Name, entry.Value, entry.Version, 0) : null, seesAllNodes),
                 CheckpointOutcome.Done => static replica => replica.Feed(static core => core.OnSwapped()),
                 CheckpointOutcome.Conflict => static replica => replica.Feed(static core => core.OnConflict()),
                 _ => static replica => replica.Feed(static core => core.OnCheckpointFailed()),

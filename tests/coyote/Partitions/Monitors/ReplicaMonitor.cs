@@ -2,7 +2,7 @@ using Membership.Partitions.Replicas;
 
 namespace Membership.Partitions.Monitors;
 
-/// <summary>I106 to I109, I118, I119: replicas agree, no acknowledged write is lost or doubled, and reads of a cache are fresh.</summary>
+/// <summary>I106 to I109, I118, I119, I129: replicas agree, no write is lost or doubled, and reads of a cache are fresh.</summary>
 internal sealed class ReplicaMonitor : SafetyMonitor
 {
     public sealed class Reported(Action<ReplicaHistory> report) : Event

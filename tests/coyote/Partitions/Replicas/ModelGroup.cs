@@ -10,6 +10,8 @@ internal sealed class ModelGroup(int nodeCount, Func<int, ModelReplica> client)
 
     public bool IsQuorate(int node) => 2 * _nodes[node].ViewSize > nodeCount;
 
+    public bool SeesAllNodes(int node) => _nodes[node].ViewSize == nodeCount;
+
     /// <summary>Ends the node's session, and opens a new one.</summary>
     public void Rejoin(int node)
     {
@@ -73,7 +75,7 @@ internal sealed class ModelGroup(int nodeCount, Func<int, ModelReplica> client)
         _nodes[node].Members = members;
         if (!members.Contains(own) || members.ToHashSet().SetEquals(former)) return;
         Member[] left = former.Contains(own) ? [.. former.Except(members)] : [];
-        client(node).Inbox.Enqueue(core => core.OnMembersChanged(own, members, left));
+        client(node).OnMembersChanged(own, members, left);
     }
 
     /// <summary>A message, or without a payload the sender's join.</summary>

@@ -5,7 +5,10 @@ using Membership.Client.Replicas;
 namespace Membership.Partitions.Replicas;
 
 /// <summary>A read of the checkpoint, or a swap if it has a record.</summary>
-internal sealed record RecordRequest(ReplicaRecord? Record, ulong ExpectedVersion, ReplicaRecord? Former = null);
+internal sealed record RecordRequest(ReplicaRecord? Record, ulong ExpectedVersion, ReplicaRecord? Former = null)
+{
+    public bool Searches { get; init; }
+}
 
 /// <summary>An application process around the real <see cref="ReplicaCore"/>. Its state is the list of its applied writes.</summary>
 internal sealed class ModelReplica : IReplicaEffects
@@ -14,10 +17,14 @@ internal sealed class ModelReplica : IReplicaEffects
     public const long WritesMax = 100_000;
     private const int ThrowingWriteInterval = 13;
 
+    public static readonly TimeSpan ParkedAge = TimeSpan.FromHours(1);
+
     private readonly Action<Action<ReplicaHistory>> _report;
     private readonly ReplicaPolicy _policy;
     private readonly Func<long> _now;
     private readonly List<(OutgoingTransfer Transfer, Queue<byte[]> Chunks)> _saves = [];
+    private readonly Dictionary<Member, ReplicaId> _peers = [];
+    private ParkedLoad? _parkedLoad;
     private (IncomingTransfer Transfer, List<long> State)? _load;
     private (ReplicaEpoch Epoch, long End)? _leaseWait;
     private long _lastWrite;
@@ -35,7 +42,7 @@ internal sealed class ModelReplica : IReplicaEffects
     /// <summary>Null unless the state is a cache.</summary>
     public ModelReader? Reader { get; }
 
-    public ReplicaCore Core { get; }
+    public ReplicaCore Core { get; private set; }
 
     public ReplicaId Id => Core.Self.Id;
 
@@ -89,16 +96,38 @@ internal sealed class ModelReplica : IReplicaEffects
     /// <summary>The callers of all outstanding writes stop waiting.</summary>
     public void Abandon() => (_abandonedThrough, Outstanding) = (_lastWrite, 0);
 
-    public void Stop()
+    public ModelDeparture Stop()
     {
+        var departure = Withdraw();
         IsStopped = true;
         Core.Stop(MembershipReason.Invalid, "disposed");
+        return departure;
     }
+
+    /// <summary>Withdraws because the daemon stops, and continues under another id without a connection.</summary>
+    public ModelDeparture Suspend(ReplicaId next)
+    {
+        var departure = Withdraw();
+        Core = Core.Renew(next);
+        Requests.Clear();
+        Interrupt();
+        return departure;
+    }
+
+    public void OnMembersChanged(Member own, Member[] members, Member[] left) => Inbox.Enqueue(core =>
+    {
+        foreach (var member in left) _peers.Remove(member);
+        core.OnMembersChanged(own, members, left);
+    });
 
     public void Receive(Member sender, ReadOnlySpan<byte> payload)
     {
         var (from, message) = ReplicaMessage.Decode(payload, Id);
-        Inbox.Enqueue(core => core.OnMessage(sender, from, message));
+        Inbox.Enqueue(core =>
+        {
+            if (from != Id) _peers[sender] = from;
+            core.OnMessage(sender, from, message);
+        });
     }
 
     public void ReadInbox(int limit) => Feed(core =>
@@ -111,15 +140,22 @@ internal sealed class ModelReplica : IReplicaEffects
     {
         Inbox.Clear();
         Outbox.Clear();
-        Inbox.Enqueue(static core => core.OnInterrupted());
+        Inbox.Enqueue(core =>
+        {
+            _peers.Clear();
+            core.OnInterrupted();
+        });
     }
 
     /// <summary>A host runs one replica at a time, and proves the exit of its earlier ones.</summary>
-    public void OnRecordRead(Checkpoint? checkpoint)
+    /// <param name="seesAllNodes">Whether every node answers a search.</param>
+    public void OnRecordRead(RecordRequest request, Checkpoint? checkpoint, bool seesAllNodes)
     {
-        var record = ReplicaCheckpoint.Parse(checkpoint);
-        var exited = record.Holders.Where(other => other.Process.Host == Core.Self.Process.Host && other.Id != Id);
-        Feed(core => core.OnRecordRead(record, checkpoint?.Version ?? 0, [.. exited.Select(static other => other.Id)]));
+        var (record, copies) = (ReplicaCheckpoint.Parse(checkpoint), GetLastCopies());
+        var exited = record.Holders.Where(other => other.Process.Host == Core.Self.Process.Host && other.Id != Id)
+            .Select(static other => other.Id).Where(other => !copies.IsDeparting(other));
+        var search = request.Searches ? copies.Search(record, seesAllNodes) : null;
+        Feed(core => core.OnRecordRead(record, checkpoint?.Version ?? 0, [.. exited], search));
     }
 
     /// <summary>Reports a swap that has succeeded, unless this replica's policy gives up the promise of I118.</summary>
@@ -136,6 +172,7 @@ internal sealed class ModelReplica : IReplicaEffects
         if (_saves.Find(save => Core.HasRoom(save.Transfer)) is ({ } outgoing, var chunks))
             Feed(core => core.SendChunk(outgoing, chunks.Dequeue()));
         else if (_load is var (incoming, state) && Core.IsCurrent(incoming) && incoming.Unread.Count > 0) LoadChunk(incoming, state);
+        else if (_parkedLoad is { } parked && Core.IsCurrent(parked)) LoadParked(parked);
         else return false;
         return true;
     }
@@ -143,6 +180,10 @@ internal sealed class ModelReplica : IReplicaEffects
     void IReplicaEffects.Multicast(ReplicaMessage message) => Outbox.Enqueue(message.Encode(Id, new ReplicaEncoder()).ToArray());
 
     void IReplicaEffects.ReadRecord() => Requests.Enqueue(new RecordRequest(null, 0));
+
+    void IReplicaEffects.ReadRecordAndSearch() => Requests.Enqueue(new RecordRequest(null, 0) { Searches = true });
+
+    void IReplicaEffects.LoadParked(ParkedLoad load) => _parkedLoad = load;
 
     void IReplicaEffects.SwapRecord(ReplicaRecord record, ulong expectedVersion)
     {
@@ -186,6 +227,28 @@ internal sealed class ModelReplica : IReplicaEffects
     }
 
     void IReplicaEffects.StateLost(long generation) => Losses++;
+
+    private LastCopies GetLastCopies()
+    {
+        LastCopies? copies = null;
+        _report(history => copies = history.LastCopies);
+        return copies!;   // A report is handled at once.
+    }
+
+    private ModelDeparture Withdraw()
+    {
+        var departure = new ModelDeparture(Core.Withdraw(), [.. Applied], [.. _peers.Values]);
+        _report(history => history.OnDeath(departure.Withdrawal.Id));
+        GetLastCopies().OnWithdrawn(departure);
+        return departure;
+    }
+
+    private void LoadParked(ParkedLoad load) => Feed(core =>
+    {
+        var parked = GetLastCopies()[load.Replica];
+        (Applied, _hasChanged, Loads) = ([.. parked.Applied], true, Loads + 1);
+        core.OnParkedLoaded(load, parked.Withdrawal.Copy!, ParkedAge);   // Only a copy is parked.
+    });
 
     private void LoadChunk(IncomingTransfer transfer, List<long> state) => Feed(core =>
     {

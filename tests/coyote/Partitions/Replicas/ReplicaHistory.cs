@@ -2,7 +2,7 @@ using Membership.Client.Replicas;
 
 namespace Membership.Partitions.Replicas;
 
-/// <summary>Checks I106 to I109, I118 and I119 against everything that any replica has shown to its application.</summary>
+/// <summary>Checks I106 to I109, I118, I119 and I129 against everything that any replica has shown to its application.</summary>
 /// <remarks>A write is acknowledged when its writer applies it, so a lost one shows as a disagreement with the history.</remarks>
 internal sealed class ReplicaHistory(Action<string> fail)
 {
@@ -17,6 +17,8 @@ internal sealed class ReplicaHistory(Action<string> fail)
     /// <summary>The acknowledged writes to a cache, for I119.</summary>
     public AcknowledgedWrites Acknowledged { get; } = new(fail);
 
+    public LastCopies LastCopies { get; } = new(fail);
+
     public void OnDeath(ReplicaId replica) => _dead.Add(replica);
 
     public void OnRefused(long write)
@@ -27,6 +29,7 @@ internal sealed class ReplicaHistory(Action<string> fail)
 
     public void OnGivenUp(ReplicaRecord record)
     {
+        LastCopies.OnGivenUp(record);
         if (!record.Replicas.All(replica => _dead.Contains(replica.Id))) fail("I109: a generation replaces one with a live listed replica");
     }
 

@@ -89,7 +89,9 @@ public sealed class ReplicaSearchTests
             (random.Next(3), node => Interrupt(node, world.Group.Rejoin)),
             (Rarely(), node => Interrupt(node, world.Group.RestartDaemon)),
             (random.Next(3), node => world.Replace(node)),
-            (Rarely(), Retire),
+            (random.Next(4), world.Restart),
+            (Rarely(), _ => RestartAll()),
+            (2 * Rarely(), world.Suspend),
             (random.Next(3), node => world.Replicas[node].Abandon()),
             (4 * Rarely(), LoseMessage),
             (2 * Rarely(), node => world.Frozen.Add(node)),
@@ -106,13 +108,9 @@ public sealed class ReplicaSearchTests
             reconnect(node);
         }
 
-        void Retire(int node)
+        void RestartAll()
         {
-            var stopped = world.Replicas[node];
-            stopped.Stop();
-            world.Replace(node);
-            world.InTransit.Add(() => world.Store(world.Record.Without(stopped.Id)));
-            world.Stopped = stopped;
+            foreach (var node in world.Nodes) world.Restart(node);
         }
 
         // The sender learns of the loss late, so its next messages can be delivered.

@@ -58,6 +58,21 @@ internal sealed class ReplicaWorld
         Group.Rejoin(node);
     }
 
+    /// <summary>Stops a process cleanly and starts another. The stopped one retires or parks when that step arrives.</summary>
+    public void Restart(int node)
+    {
+        Depart((Stopped = Replicas[node]).Stop());
+        Replace(node);
+    }
+
+    /// <summary>Stops a daemon for good, and starts it again. Its replica continues under a new id.</summary>
+    public void Suspend(int node)
+    {
+        if (Replicas[node].Core.HasCopy) Depart(Replicas[node].Suspend(new ReplicaId(-++_lastId)));
+        else Replicas[node].Interrupt();
+        Group.RestartDaemon(node);
+    }
+
     public void Store(ReplicaRecord record) => _checkpoint = new Checkpoint("", record.ToBytes(), (_checkpoint?.Version ?? 0) + 1, 0);
 
     /// <summary>Loses all writes of the checkpoint after the given one, as <c>mbr checkpoint accept-loss</c> does.</summary>
@@ -72,16 +87,21 @@ internal sealed class ReplicaWorld
     /// <summary>Sends a replica's checkpoint request. One that times out still takes effect, at any later time.</summary>
     public bool SendRequest(int node, bool timesOut = false)
     {
-        var replica = Replicas[node];
+        var (replica, core) = (Replicas[node], Replicas[node].Core);
         if (replica.Id == IgnoresRequestsOf || !replica.Requests.TryDequeue(out var request)) return false;
         if (timesOut || !Group.IsQuorate(node)) replica.Feed(static core => core.OnCheckpointFailed());
         if (!Group.IsQuorate(node)) return true;
         InTransit.Add(() =>
         {
-            var answer = Serve(replica, request);
-            if (!timesOut) InTransit.Add(answer);
+            var answer = Serve(replica, request, Group.SeesAllNodes(node));
+            if (!timesOut) InTransit.Add(() => Deliver(answer));
         });
         return true;
+
+        void Deliver(Action answer)
+        {
+            if (replica.Core == core) answer();
+        }
     }
 
     /// <summary>Reads the checkpoint for the lease of a cache.</summary>
@@ -170,10 +190,21 @@ internal sealed class ReplicaWorld
         $"{replica.Id.Value} is {replica.Core.Phase} in epoch {replica.Core.Followed.Epoch.Number} with {replica.Applied.Count} writes "
         + $"(sum {replica.Applied.Sum()}), and waits for {replica.Outstanding} writes and {replica.Reader?.Waiting ?? 0} reads";
 
-    private Action Serve(ModelReplica replica, RecordRequest request)
+    private void Depart(ModelDeparture departure) => InTransit.Add(() =>
+    {
+        var (withdrawal, record) = (departure.Withdrawal, Record);
+        if (withdrawal.Copy is not null && !(withdrawal.IsOnline && withdrawal.MayRetire(record))) _history.LastCopies.OnParked(departure);
+        else
+        {
+            Store(record.Without(withdrawal.Id));
+            _history.LastCopies.OnRetired(departure, record);
+        }
+    });
+
+    private Action Serve(ModelReplica replica, RecordRequest request, bool seesAllNodes)
     {
         var found = _checkpoint;
-        if (request.Record is null) return () => replica.OnRecordRead(found);
+        if (request.Record is null) return () => replica.OnRecordRead(request, found, seesAllNodes);
         if (RefusesSwaps) return () => replica.Feed(static core => core.OnCheckpointFailed());
         if (request.ExpectedVersion != (found?.Version ?? 0)) return () => replica.Feed(static core => core.OnConflict());
         Store(request.Record);

@@ -39,6 +39,8 @@ internal sealed class ApplicationProcess : IDisposable
     /// <summary>The assembly that the next <see cref="Start"/> runs.</summary>
     public string Program { get; set; }
 
+    public bool IsRunning => _runs[^1].IsRunning;
+
     public string Log => string.Join('\n', _runs.TakeLast(2).Select(run => $"---- {this} ----\n{run.Log}"));
 
     /// <summary>Returns the assembly of a project in <c>tests/support</c>, built in this repository or in a tree below it.</summary>
