@@ -13,7 +13,8 @@ builder.Services.AddSignalR().AddMembershipBackplane("shop");
 
 var app = builder.Build();
 app.UseDefaultFiles().UseStaticFiles().UseSession();
-app.MapHealthChecks("/ready", new() { Predicate = static check => check.Tags.Contains("ready") });
+foreach (string tag in new[] { "ready", "live" })
+    app.MapHealthChecks($"/{tag}", new() { Predicate = check => check.Tags.Contains(tag) }).ShortCircuit();
 app.MapHub<ChatHub>("/hub");
 
 app.MapGet("/visit", (HttpContext context) => new

@@ -29,7 +29,7 @@ declare -A system_filters=(
     [corosync]='EndToEnd.Corosync.'
     [generative]='EndToEnd.Generative.'
     [shared-state]='EndToEnd.SharedState.CursorTests'
-    [state]='SharedState.CounterTests SharedState.SessionTests SharedState.LargeStateTests SharedState.FrozenInstanceTests'
+    [state]='SharedState.CounterTests SharedState.SessionTests LargeStateTests FrozenInstanceTests CleanStopTests'
     [ties]='EndToEnd.Ties. EndToEnd.WitnessCommandTests'
     [hosts]='EndToEnd.Hosts.'
     [manual-setup]='EndToEnd.ManualSetup.'
@@ -48,7 +48,7 @@ declare -A system_filters=(
     [postgresql-manual]='EndToEnd.Databases.PostgresManualTests EndToEnd.Databases.PostgresUpgradeTests'
     [postgresql-pool]='EndToEnd.Databases.ConnectionPoolTests'
     [distributed-lock]='DistributedLock.Tests.'
-    [aspnet]='EndToEnd.AspNet.ShopTests Packages.Tests.AspNetRecipeTests'
+    [aspnet]='EndToEnd.AspNet. Packages.Tests.AspNetRecipeTests'
     [upgrade]='EndToEnd.RollingUpgradeTests'
     [package]='Packages.Tests.Debian.DebianPackageTests'
     [year]='Packages.Tests.Debian.TutorialTests Packages.Tests.Debian.YearTests'
@@ -146,13 +146,15 @@ system_corosync() { run_lab_part corosync; }
 system_shared-state() { run_system_part shared-state '^tests/system/EndToEnd/'; }
 
 # A replicated dictionary and sessions in ASP.NET processes, side by side under the faults that MEMBERSHIP_TEST_SEED draws for
-# MEMBERSHIP_FAULT_MINUTES (2). Then the snapshots of 200 MiB of state, and the reads of a cache beside a frozen instance.
+# MEMBERSHIP_FAULT_MINUTES (2). Then sessions under clean stops for as long, the parking of a full cache, the snapshots of 200 MiB of
+# state, and the reads of a cache beside a frozen instance.
 system_state() {
     local test logs=()
     tests/system/Upgrade/earlier-sdk.sh 96492a37 || return 1
     echo "seed ${MEMBERSHIP_TEST_SEED:-1}; the steps appear in .build/state/*/steps"
     rm -rf .build/state
     (run_state_test CounterTests & run_state_test SessionTests; wait)
+    run_state_test CleanStopTests
     run_state_test LargeStateTests
     run_state_test FrozenInstanceTests
     for test in .build/state/*; do
@@ -287,7 +289,7 @@ system_distributed-lock() {
 }
 
 # The behaviour suites of Membership.AspNetCore with Debian's Redis as the control, the recipe's program from the packages and with
-# Native AOT, and the sample shop in Chromium through a power loss.
+# Native AOT, the sample shop in Chromium through a power loss, and sessions through reboots of all hosts.
 system_aspnet() {
     local code=0 logs=(.build/aspnet-control.log)
     with_redis run_projects 'Depth!=system' tests/integration/AspNetCore.Tests/*.csproj | tee "${logs[-1]}" || code=1

@@ -44,6 +44,8 @@ internal static class CacheCommands
 
     public static string GetPartKey(long stamp, int index) => $"\0{stamp:x}/{index:x}";
 
+    public static bool IsPartKey(string key) => key.StartsWith('\0');
+
     /// <summary>Returns the commands that stage the parts of a value, if it is large, followed by the one that publishes it.</summary>
     /// <exception cref="ReplicatedWriteException">The key or the value is too large.</exception>
     public static byte[][] Set(string key, ReadOnlySequence<byte> value, CacheLifetime lifetime, long sizeLimit)

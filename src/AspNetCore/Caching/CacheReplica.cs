@@ -17,7 +17,9 @@ internal sealed class CacheReplica : IReplica, IDisposable
     private volatile bool _wasSurplusAtTick;
 
     /// <param name="time">The clock of the entries. Timeouts use that of the client.</param>
-    public CacheReplica(MembershipClient client, string name, MembershipCacheOptions options, TimeProvider time, ILogger? logger)
+    /// <param name="onLiveEvicted">Called under the replica's lock when an entry is evicted before its expiry. Must not throw.</param>
+    public CacheReplica(
+        MembershipClient client, string name, MembershipCacheOptions options, TimeProvider time, ILogger? logger, Action? onLiveEvicted)
     {
         (_timeout, _sizeLimit, _metrics) = (options.Timeout, options.SizeLimit, new CacheMetrics(name));
         _deadlines = new CallDeadlines(options.Timeout, client.Options.TimeProvider);
@@ -27,14 +29,23 @@ internal sealed class CacheReplica : IReplica, IDisposable
             OnTickAsFirstReplica = RemoveExpired,
             KeyOf = CacheCommands.KeyOf,
         };
-        var settings = new ReplicaOptions { AbandonAfter = options.AbandonAfter, OnStatusChanged = OnStatusChanged };
+        var settings = new ReplicaOptions
+        {
+            AbandonAfter = options.AbandonAfter,
+            MinimumReplicas = options.MinimumReplicas,
+            OnStatusChanged = OnStatusChanged,
+        };
         _driver = new StateDriver<CacheState, bool>(client, name, ReplicaService.WithLogging(settings, logger), awaitsDaemon: true, hooks)
         {
             OnPublished = _metrics.OnLoaded,
         };
         _driver.Start();
 
-        CacheState CreateState() => new(time, _metrics.OnEvicted);
+        CacheState CreateState() => new(time, isLive =>
+        {
+            _metrics.OnEvicted();
+            if (isLive) onLiveEvicted?.Invoke();
+        });
     }
 
     public string Name => _driver.Name;

@@ -5,7 +5,8 @@ namespace Membership.AspNetCore.Caching;
 
 /// <summary>The entries of a distributed cache. <see cref="Apply"/> returns false if a large value has lost a part.</summary>
 /// <remarks>All replicas hold and evict the same entries. Their deadlines differ, but those only hide entries from reads.</remarks>
-internal sealed class CacheState(TimeProvider time, Action? onEvicted) : IReplicatedState<CacheState, bool>
+/// <param name="onEvicted">Called for each evicted entry, with whether a read could still have found it.</param>
+internal sealed class CacheState(TimeProvider time, Action<bool>? onEvicted) : IReplicatedState<CacheState, bool>
 {
     /// <summary>Reads need no touch for this fraction of a sliding window, and the entry lives that much longer instead.</summary>
     private const int TouchesPerWindow = 20;
@@ -108,7 +109,7 @@ internal sealed class CacheState(TimeProvider time, Action? onEvicted) : IReplic
         while (Size > sizeLimit && _evictionOrder.First is { } oldest && _entries.TryFind(oldest.Value, out _, out var evicted))
         {
             Remove(evicted);
-            onEvicted?.Invoke();
+            onEvicted?.Invoke(!CacheCommands.IsPartKey(evicted.Key) && !(evicted.Expiry?.Deadline <= _schedule.Now));
         }
         return true;
     }

@@ -1,4 +1,5 @@
 using Membership.AspNetCore.Caching;
+using Membership.AspNetCore.Sessions;
 using Membership.Client;
 using Membership.Client.Replicas;
 using Microsoft.Extensions.Caching.Distributed;
@@ -16,7 +17,8 @@ public static class DistributedCacheServiceCollectionExtensions
     /// <remarks>
     /// The cache is also an <see cref="IBufferDistributedCache"/>. Reads are local, and see every acknowledged write. A call that the
     /// cluster cannot serve throws <see cref="MembershipException"/>. The readiness check is named <c>membership-cache-NAME</c>.
-    /// Further calls with the same name only add to the options. Also calls <c>AddMembership</c>.
+    /// Further calls with the same name only add to the options. If sessions have this name, the cache without a key is
+    /// <c>NAME/shared</c>, so that it cannot evict them. Also calls <c>AddMembership</c>.
     /// </remarks>
     /// <param name="services">The service collection to add to.</param>
     /// <param name="name">Instances that use the same name share the cache. 1 to 200 bytes of UTF-8 without control characters.</param>
@@ -26,8 +28,13 @@ public static class DistributedCacheServiceCollectionExtensions
     {
         AddKeyedCache(services, name);
         if (configure is not null) services.Configure(name, configure);
-        return services.AddSingleton(provider => provider.GetRequiredKeyedService<IDistributedCache>(name));
+        return services.AddSingleton(provider => provider.GetRequiredKeyedService<IDistributedCache>(
+            provider.GetKeyedService<SessionEvictions>(name) is null ? name : GetSharedName(name)));
     }
+
+    /// <summary>Registers the cache beside that of sessions. It has their options, and starts only when it is resolved.</summary>
+    internal static void AddSharedCache(IServiceCollection services, string sessions) =>
+        AddReplica(services, GetSharedName(sessions), optionsName: sessions);
 
     internal static void AddKeyedCache(IServiceCollection services, string name)
     {
@@ -37,7 +44,9 @@ public static class DistributedCacheServiceCollectionExtensions
         services.AddOptions<MembershipCacheOptions>(name)
             .Validate(static options => options.SizeLimit >= MembershipCacheOptions.SizeLimitMin, "SizeLimit must be at least 2 MiB.")
             .Validate(static options => options.Timeout is { Ticks: > 0, TotalDays: <= 1 }, "Timeout must be positive and at most a day.")
-            .Validate(static options => options.AbandonAfter >= TimeSpan.Zero, "AbandonAfter must not be negative.");
+            .Validate(static options => options.AbandonAfter >= TimeSpan.Zero, "AbandonAfter must not be negative.")
+            .Validate(
+                static options => options.MinimumReplicas is >= 1 and <= ReplicaLimits.ReplicasMax, "MinimumReplicas must be 1 to 16.");
         services.AddMembership().AddHealthChecks()
             .Add(new HealthCheckRegistration(
                 $"membership-cache-{name}", provider => new ReplicaService(GetReplica(provider)), null,
@@ -45,16 +54,24 @@ public static class DistributedCacheServiceCollectionExtensions
             .Add(new HealthCheckRegistration(
                 $"membership-cache-{name}-live", provider => new ReplicaLivenessCheck(GetReplica(provider)), null,
                 [ReplicaServiceCollectionExtensions.LiveTag]));
+        AddReplica(services, name, optionsName: name);
+        services.AddSingleton<IHostedService>(provider => new ReplicaService(GetReplica(provider)));
+
+        CacheReplica GetReplica(IServiceProvider provider) => provider.GetRequiredKeyedService<CacheReplica>(name);
+    }
+
+    private static string GetSharedName(string sessions) => $"{sessions}/shared";
+
+    private static void AddReplica(IServiceCollection services, string name, string optionsName)
+    {
         services
             .AddKeyedSingleton(name, (provider, _) => new CacheReplica(
                 provider.GetRequiredService<MembershipClient>(), name,
-                provider.GetRequiredService<IOptionsMonitor<MembershipCacheOptions>>().Get(name), GetTime(provider),
-                provider.GetService<ILogger<MembershipClient>>()))
-            .AddKeyedSingleton<IDistributedCache>(
-                name, (provider, _) => new MembershipDistributedCache(GetReplica(provider), GetTime(provider)))
-            .AddSingleton<IHostedService>(provider => new ReplicaService(GetReplica(provider)));
-
-        CacheReplica GetReplica(IServiceProvider provider) => provider.GetRequiredKeyedService<CacheReplica>(name);
+                provider.GetRequiredService<IOptionsMonitor<MembershipCacheOptions>>().Get(optionsName), GetTime(provider),
+                provider.GetService<ILogger<MembershipClient>>(),
+                provider.GetKeyedService<SessionEvictions>(name) is { } sessions ? sessions.OnEvicted : null))
+            .AddKeyedSingleton<IDistributedCache>(name, (provider, _) => new MembershipDistributedCache(
+                provider.GetRequiredKeyedService<CacheReplica>(name), GetTime(provider)));
 
         static TimeProvider GetTime(IServiceProvider provider) =>
             provider.GetService<TimeProvider>() ?? provider.GetRequiredService<MembershipClient>().Options.TimeProvider;

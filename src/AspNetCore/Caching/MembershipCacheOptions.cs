@@ -14,6 +14,12 @@ public sealed class MembershipCacheOptions
     /// <summary>How long a call waits for the cluster before it throws. Default 5 s, at most a day.</summary>
     public TimeSpan Timeout { get; set; } = TimeSpan.FromSeconds(5);
 
-    /// <summary>How long to wait while all instances that hold the cache are absent, before it starts empty. Default 5 s.</summary>
-    public TimeSpan AbandonAfter { get; set; } = TimeSpan.FromSeconds(5);
+    /// <summary>
+    /// How long to wait while all instances that hold the cache are absent and no parked copy is in reach, before it starts empty.
+    /// Default 30 s. A shorter time gives up the entries of an instance that is only paused.
+    /// </summary>
+    public TimeSpan AbandonAfter { get; set; } = TimeSpan.FromSeconds(30);
+
+    /// <summary>Writes wait while fewer instances hold the cache. Default 1, at most 16. With 2, the crash of one loses nothing.</summary>
+    public int MinimumReplicas { get; set; } = 1;
 }

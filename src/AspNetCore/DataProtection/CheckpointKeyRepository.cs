@@ -93,7 +93,9 @@ internal sealed class CheckpointKeyRepository(MembershipClient client, string na
         byte[] content = Encoding.UTF8.GetBytes(element.ToString(SaveOptions.DisableFormatting));
         while (true)
         {
-            var last = (await _checkpoints.ReadAsync().ConfigureAwait(false)).LastOrDefault();
+            var stored = await _checkpoints.ReadAsync().ConfigureAwait(false);
+            if (stored.Any(each => each.Content.SequenceEqual(content))) return;   // Several instances may copy the same ring.
+            var last = stored.LastOrDefault();
             if (last?.Number > _lastSeen && AreEquivalentKeys(Parse(last), element)) return;
             ThrowIfSecretsAreVisible((await client.GetQuorumAsync().ConfigureAwait(false)).Rules);
             var next = new KeyRingElement((last?.Number ?? 0) + 1, content);

@@ -1,95 +1,100 @@
-using System.Buffers.Binary;
 using System.Diagnostics.Metrics;
 using Membership.AspNetCore.Messaging;
 using Membership.Client;
-using Microsoft.Extensions.Caching.Hybrid;
-using Microsoft.Extensions.Caching.Memory;
 using Microsoft.Extensions.Logging;
 
 namespace Membership.AspNetCore.Hybrid;
 
-/// <summary>The kinds of messages between caches. An invalidation has its keys or tags, and its sender's wall clock.</summary>
+/// <summary>The kinds of messages between caches. An instance that does not know a kind invalidates both levels.</summary>
 internal enum InvalidationKind : byte
 {
+    /// <summary>This kind has keys, and the next has tags. Their senders do not know the tokens of the second level.</summary>
     Keys = 1,
     Tags = 2,
+
+    /// <summary>Keys and tags, which the sender has removed from the second level.</summary>
+    Removed = 3,
+
+    /// <summary>Keys and tags, which the second level may still have.</summary>
+    NotRemoved = 4,
+
+    /// <summary>Neither keys nor tags. The sender had quorum until the latest merge of two partitions.</summary>
+    Merged = 5,
 }
 
-/// <summary>Announces this instance's invalidations, applies those of the others, and invalidates everything after a gap.</summary>
+/// <summary>Announces this instance's removals, applies those of the others, and empties the local cache after a gap.</summary>
 internal sealed partial class CacheInvalidator : IInstanceGroupHandler, IAsyncDisposable
 {
     private const long InboxBytesMax = 16 << 20;
 
-    private static readonly TimeSpan SendTimeout = TimeSpan.FromSeconds(5);
-    private static readonly TimeSpan RepairInterval = TimeSpan.FromMilliseconds(100);
-    private static readonly TimeSpan ClockLeadMax = TimeSpan.FromHours(1);
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(100);
     private static readonly Counter<long> Invalidations = ClientTelemetry.Meter.CreateCounter<long>(
         "membership.hybrid_cache.invalidations", "{invalidation}", "Invalidations by other instances or by gaps, by group and kind.");
 
-    private readonly HybridCache _inner;
-    private readonly IMemoryCache _memory;
-    private readonly FillTracker _fills;
-    private readonly TimeProvider _wallClock;
+    private readonly string _name;
+    private readonly LocalIndex _index;
+    private readonly SecondLevel? _secondLevel;
+    private readonly TimeSpan _timeout;
     private readonly ILogger _logger;
     private readonly SingleWorkerGate _repairGate = new(startsBusy: false);
+    private IReadOnlyList<Member> _merged = [];   // Belongs to the handler's methods.
     private volatile bool _isDisposed;
 
-    /// <param name="wallClock">The clock by which Microsoft's cache dates entries and the removal of tags.</param>
     public CacheInvalidator(
-        MembershipClient client, string name, HybridCache inner, IMemoryCache memory, FillTracker fills, TimeProvider wallClock,
-        ILogger logger)
+        MembershipClient client, string name, LocalIndex index, SecondLevel? secondLevel, TimeSpan timeout, ILogger logger)
     {
-        (_inner, _memory, _fills, _wallClock, _logger) = (inner, memory, fills, wallClock, logger);
-        Group = new InstanceGroup(client, InstanceGroupNames.ForHybridCache(name), this, logger, InboxBytesMax, SendTimeout);
+        (_name, _index, _secondLevel, _timeout, _logger) = (name, index, secondLevel, timeout, logger);
+        Group = new InstanceGroup(client, InstanceGroupNames.ForHybridCache(name), this, logger, InboxBytesMax, timeout);
         Group.Start();
     }
 
     public InstanceGroup Group { get; }
 
-    /// <summary>Sends an invalidation. If that is impossible, all entries of the other instances are invalidated later.</summary>
-    public async Task AnnounceAsync(InvalidationKind kind, string[] names)
+    /// <summary>Sends a removal, and waits out a short gap. After a failure, all entries are invalidated once that is possible.</summary>
+    /// <exception cref="MembershipException">The removal may not have reached the other instances.</exception>
+    public async Task AnnounceAsync(InvalidationKind kind, Removal removal)
     {
-        if (!await TrySendAsync(kind, names).ConfigureAwait(false) && _repairGate.SignalAndTryEnter()) _ = RepairAsync();
-    }
-
-    /// <summary>Removes a value that was invalidated while this instance wrote it to the second level.</summary>
-    public async Task RetractAsync(string key)
-    {
-        try
+        long startedAt = Group.Time.GetTimestamp();
+        while (await TrySendAsync(kind, removal).ConfigureAwait(false) is { } failure)
         {
-            await _inner.RemoveAsync(key).ConfigureAwait(false);
+            if (!failure.IsTransient || _isDisposed || Group.Time.GetElapsedTime(startedAt) + RetryInterval >= _timeout)
+            {
+                LogNotAnnounced(_logger, failure.Message);
+                if (_repairGate.SignalAndTryEnter()) _ = BackgroundWork.Start(RepairAsync);
+                string cause = Group.Obstacle ?? failure.Cause;
+                throw new MembershipException(failure.Reason, $"Other instances may still serve what cache {_name} had. {cause}", failure);
+            }
+            await Task.Delay(RetryInterval, Group.Time).ConfigureAwait(false);
         }
-        catch (Exception failure)
-        {
-            LogNotRetracted(_logger, Group.Name, failure);
-        }
-        await AnnounceAsync(InvalidationKind.Keys, [key]).ConfigureAwait(false);
     }
 
     public void OnMessage(Member sender, bool isOwn, InstanceMessageReader message)
     {
-        if (isOwn) return;
-        switch ((InvalidationKind)message.Kind)
+        var kind = (InvalidationKind)message.Kind;
+        if (isOwn || (kind is InvalidationKind.Merged && !_merged.Contains(sender))) return;
+        if (kind is not (InvalidationKind.Removed or InvalidationKind.Merged)) _secondLevel?.Distrust();
+        Apply(kind switch
         {
-            case InvalidationKind.Keys:
-                foreach (string key in message.ReadStrings()) DropKey(key);
-                break;
-            case InvalidationKind.Tags:
-                string[] tags = message.ReadStrings();
-                foreach (string tag in tags) _ = DropTagAsync(tag);
-                long senderTicks = BinaryPrimitives.ReadInt64LittleEndian(message.ReadBytes().Span);
-                _ = DropTagsAgainAsync(tags, TimeSpan.FromTicks(senderTicks - _wallClock.GetUtcNow().UtcTicks));
-                break;
-            default:   // An invalidation that a later version has added.
-                _ = DropTagAsync(FillTracker.Wildcard);
-                break;
-        }
+            InvalidationKind.Keys => new Removal(message.ReadStrings(), []),
+            InvalidationKind.Tags => new Removal([], message.ReadStrings()),
+            InvalidationKind.Removed or InvalidationKind.NotRemoved => new Removal(message.ReadStrings(), message.ReadStrings()),
+            _ => Removal.Everything,
+        });
     }
 
-    /// <summary>A lost instance may have changed data without announcing it, and so may one that returns from another partition.</summary>
+    /// <summary>A lost instance may have changed data without announcing it. So may both halves of a split pair.</summary>
     public void OnMembersChanged(GroupUpdate.MembersChanged changed)
     {
-        if (changed.Reason is not (V1.GroupReason.Join or V1.GroupReason.Leave)) _ = DropTagAsync(FillTracker.Wildcard);
+        if (changed.Reason is V1.GroupReason.NodeUp)
+        {
+            _merged = changed.Joined;
+            if (Group.IsAvailable) _ = BackgroundWork.Start(() => AnnounceAsync(InvalidationKind.Merged, new Removal([], [])));
+        }
+        else if (changed.Reason is not (V1.GroupReason.Join or V1.GroupReason.Leave))
+        {
+            _secondLevel?.Distrust();
+            Apply(Removal.Everything);
+        }
     }
 
     /// <summary>Does nothing, because the lease is invalid during a gap.</summary>
@@ -97,7 +102,8 @@ internal sealed partial class CacheInvalidator : IInstanceGroupHandler, IAsyncDi
     {
     }
 
-    public void OnGapEnded(InstanceGap gap) => _ = DropTagAsync(FillTracker.Wildcard);
+    /// <summary>The second level stays, because the removals that this instance has missed have changed their tokens.</summary>
+    public void OnGapEnded(InstanceGap gap) => Apply(Removal.Everything);
 
     public ValueTask DisposeAsync()
     {
@@ -105,61 +111,32 @@ internal sealed partial class CacheInvalidator : IInstanceGroupHandler, IAsyncDi
         return Group.DisposeAsync();
     }
 
-    private void DropKey(string key)
+    private void Apply(Removal removal)
     {
-        _fills.InvalidateKey(key);
-        _memory.Remove(key);   // Microsoft's cache has no method for its local level alone, but stores each entry under its plain key.
-        Count("key");
+        _index.Remove(removal);
+        if (removal.Keys.Length > 0) Count("key", removal.Keys.Length);
+        foreach (string tag in removal.Tags) Count(tag == Removal.Wildcard ? "all" : "tag", 1);
+
+        void Count(string kind, int count) => Invalidations.Add(count, new("group", Group.Name), new("kind", kind));
     }
 
-    // Microsoft's cache applies the removal before it returns. Only its write to the second level is asynchronous.
-    private async Task DropTagAsync(string tag)
+    private async Task<GroupSendException?> TrySendAsync(InvalidationKind kind, Removal removal)
     {
-        _fills.InvalidateTag(tag);
-        try
-        {
-            var writing = _inner.RemoveByTagAsync(tag);
-            Count(tag == FillTracker.Wildcard ? "all" : "tag");
-            await writing.ConfigureAwait(false);
-        }
-        catch (Exception failure)
-        {
-            LogTagNotStored(_logger, Group.Name, tag, failure);
-        }
-    }
-
-    /// <summary>The entries of a sender whose clock is ahead look newer than the removal, until this clock has caught up.</summary>
-    private async Task DropTagsAgainAsync(string[] tags, TimeSpan lead)
-    {
-        if (lead <= TimeSpan.Zero || lead > ClockLeadMax) return;
-        await Task.Delay(lead + RepairInterval, _wallClock).ConfigureAwait(false);
-        if (!_isDisposed) await Task.WhenAll(tags.Select(DropTagAsync)).ConfigureAwait(false);
-    }
-
-    private void Count(string kind) => Invalidations.Add(1, new("group", Group.Name), new("kind", kind));
-
-    private async Task<bool> TrySendAsync(InvalidationKind kind, string[] names)
-    {
-        if (!Group.IsAvailable) return false;
         try
         {
             Task delivery;
             using (var message = InstanceMessageWriter.Begin((byte)kind))
             {
-                message.WriteStrings(names);
-                int start = message.BeginBytes();
-                BinaryPrimitives.WriteInt64LittleEndian(message.GetSpan(sizeof(long)), _wallClock.GetUtcNow().UtcTicks);
-                message.Advance(sizeof(long));
-                message.EndBytes(start);
+                message.WriteStrings(removal.Keys);
+                message.WriteStrings(removal.Tags);
                 delivery = Group.SendAsync(message);
             }
             await delivery.ConfigureAwait(false);
-            return true;
+            return null;
         }
         catch (GroupSendException failure)
         {
-            LogNotAnnounced(_logger, failure.Message);
-            return false;
+            return failure;
         }
     }
 
@@ -169,8 +146,9 @@ internal sealed partial class CacheInvalidator : IInstanceGroupHandler, IAsyncDi
         do
         {
             round = _repairGate.BeginRound();
-            while (!_isDisposed && !await TrySendAsync(InvalidationKind.Tags, [FillTracker.Wildcard]).ConfigureAwait(false))
-                await Task.Delay(RepairInterval, Group.Time).ConfigureAwait(false);
+            var kind = _secondLevel is { IsTrusted: false } ? InvalidationKind.NotRemoved : InvalidationKind.Removed;
+            while (!_isDisposed && await TrySendAsync(kind, Removal.Everything).ConfigureAwait(false) is not null)
+                await Task.Delay(RetryInterval, Group.Time).ConfigureAwait(false);
         }
         while (!_repairGate.TryReturnToIdle(round));
     }
@@ -178,12 +156,4 @@ internal sealed partial class CacheInvalidator : IInstanceGroupHandler, IAsyncDi
     [LoggerMessage(EventId = 8311, Level = LogLevel.Warning, Message =
         "An invalidation was not announced. The other instances will empty their caches as soon as they can be reached. {Cause}")]
     private static partial void LogNotAnnounced(ILogger logger, string cause);
-
-    [LoggerMessage(EventId = 8312, Level = LogLevel.Warning, Message =
-        "{Group}: the tag {Tag} was removed in this instance, but the second-level cache did not store the removal.")]
-    private static partial void LogTagNotStored(ILogger logger, string group, string tag, Exception failure);
-
-    [LoggerMessage(EventId = 8313, Level = LogLevel.Warning, Message =
-        "{Group}: a stale entry could not be removed from the second-level cache, and stays there until it expires.")]
-    private static partial void LogNotRetracted(ILogger logger, string group, Exception failure);
 }

@@ -2,57 +2,41 @@ using System.Diagnostics.Metrics;
 using Membership.AspNetCore.Messaging;
 using Membership.Client;
 using Microsoft.Extensions.Caching.Hybrid;
-using Microsoft.Extensions.Caching.Memory;
-using Microsoft.Extensions.Logging;
 using Flags = Microsoft.Extensions.Caching.Hybrid.HybridCacheEntryFlags;
 
 namespace Membership.AspNetCore.Hybrid;
 
 /// <summary>Decorates Microsoft's cache, so that each set and removal reaches the local caches of all instances.</summary>
-internal sealed class MembershipHybridCache : HybridCache, IAsyncDisposable
+/// <param name="inner">Holds the local values and joins concurrent loads. It gets neither tags nor the second level.</param>
+internal sealed class MembershipHybridCache(
+    HybridCache inner, HybridCacheOptions settings, LocalIndex index, SecondLevel? secondLevel, CacheInvalidator invalidator)
+    : HybridCache, IAsyncDisposable, IDisposable
 {
     private static readonly HybridCacheEntryOptions LocalReadOnly =
         new() { Flags = Flags.DisableUnderlyingData | Flags.DisableDistributedCache | Flags.DisableLocalCacheWrite };
     private static readonly Counter<long> Bypasses = ClientTelemetry.Meter.CreateCounter<long>(
         "membership.hybrid_cache.bypasses", "{read}", "Reads that used no cache because it may have held an invalidated value, by group.");
 
-    private readonly HybridCache _inner;
-    private readonly IMemoryCache _memory;
-    private readonly Flags _defaultFlags;
-    private readonly bool _hasSecondLevel;
-    private readonly FillTracker _fills;
-    private readonly CacheInvalidator _invalidator;
+    public InstanceGroup Group => invalidator.Group;
 
-    public MembershipHybridCache(
-        MembershipClient client, string name, HybridCache inner, IMemoryCache memory, Flags defaultFlags, bool hasSecondLevel,
-        TimeProvider wallClock, ILogger logger)
-    {
-        (_inner, _memory, _defaultFlags, _hasSecondLevel) = (inner, memory, defaultFlags, hasSecondLevel);
-        _fills = new FillTracker(memory, wallClock);
-        _invalidator = new CacheInvalidator(client, name, inner, memory, _fills, wallClock, logger);
-        Lease = new LocalCacheLease(Group);
-    }
-
-    public InstanceGroup Group => _invalidator.Group;
-
-    public LocalCacheLease Lease { get; }
+    public LocalCacheLease Lease { get; } = new(invalidator.Group);
 
     public override ValueTask<T> GetOrCreateAsync<TState, T>(
         string key, TState state, Func<TState, CancellationToken, ValueTask<T>> factory, HybridCacheEntryOptions? options = null,
         IEnumerable<string>? tags = null, CancellationToken cancellationToken = default)
     {
         cancellationToken.ThrowIfCancellationRequested();
-        var flags = options?.Flags ?? _defaultFlags;
-        // Microsoft's cache logs an empty key, and calls the factory.
-        if (string.IsNullOrEmpty(key)) return _inner.GetOrCreateAsync(key, state, factory, options, tags, cancellationToken);
-        if ((flags & Flags.DisableLocalCacheRead) == 0 && Lease.Check() && !_fills.IsStale(key) && _memory.TryGetValue(key, out _))
+        var flags = GetFlags(options);
+        if (!IsValid(key))   // Microsoft's cache logs such a key, and calls the factory.
+            return inner.GetOrCreateAsync(key, state, factory, ToLocal(options, flags | Flags.DisableLocalCache), null, cancellationToken);
+        if ((flags & Flags.DisableLocalCacheRead) == 0 && Lease.Check() && index.FindStored(key) is { } entry)
         {
             // A hit takes no lock. A miss yields the default value, so a cached default value takes the slower path too.
-            var local = _inner.GetOrCreateAsync(key, state, factory, LocalReadOnly, tags: null, CancellationToken.None);
+            var local = inner.GetOrCreateAsync(entry.Id, state, factory, LocalReadOnly, tags: null, CancellationToken.None);
             if (local.IsCompletedSuccessfully && local.Result is { } value && !EqualityComparer<T>.Default.Equals(value, default))
                 return new ValueTask<T>(value);
         }
-        return FillAsync(key, state, factory, options, flags, tags?.ToArray() ?? [], cancellationToken);
+        return LoadAsync(key, canceled => factory(state, canceled), options, flags, SelectTags(tags), cancellationToken);
     }
 
     public override async ValueTask SetAsync<T>(
@@ -60,19 +44,15 @@ internal sealed class MembershipHybridCache : HybridCache, IAsyncDisposable
         CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(key);
-        await ChangeAsync(InvalidationKind.Keys, [key], SetLocallyAsync, cancellationToken).ConfigureAwait(false);
-
-        async ValueTask SetLocallyAsync(string key)
-        {
-            _fills.InvalidateKey(key);
-            _memory.Remove(key);   // The options may disable the local write.
-
-            // Microsoft's cache only logs a write that the second level refuses, and the other instances would load the old value again.
-            bool writesSecondLevel = _hasSecondLevel && ((options?.Flags ?? _defaultFlags) & Flags.DisableDistributedCacheWrite) == 0;
-            if (writesSecondLevel) await _inner.RemoveAsync(key, cancellationToken).ConfigureAwait(false);
-            await _inner.SetAsync(key, value, options, tags, cancellationToken).ConfigureAwait(false);
-            _fills.InvalidateKey(key);
-        }
+        if (!IsValid(key)) return;   // No read finds such a key.
+        var (flags, entry, allTags) = (GetFlags(options), new LocalEntry(key), SelectTags(tags));
+        await Group.Started.WaitAsync(cancellationToken).ConfigureAwait(false);
+        await inner.SetAsync(entry.Id, value, ToLocal(options, flags), null, cancellationToken).ConfigureAwait(false);
+        index.Add(entry, allTags);
+        var written = (flags & Flags.DisableDistributedCacheWrite) == 0 ? secondLevel : null;
+        await ChangeAsync(
+            new Removal([key], []), written, (entry, level => level.SetAsync(key, value, allTags, options, cancellationToken)),
+            cancellationToken).ConfigureAwait(false);
     }
 
     public override ValueTask RemoveAsync(string key, CancellationToken cancellationToken = default) =>
@@ -82,139 +62,113 @@ internal sealed class MembershipHybridCache : HybridCache, IAsyncDisposable
     {
         string[] all = keys?.ToArray() ?? [];
         foreach (string key in all) ArgumentNullException.ThrowIfNull(key, nameof(keys));
-        return ChangeAsync(InvalidationKind.Keys, all, RemoveLocallyAsync, cancellationToken);
-
-        async ValueTask RemoveLocallyAsync(string key)
-        {
-            _fills.InvalidateKey(key);
-            await _inner.RemoveAsync(key, cancellationToken).ConfigureAwait(false);
-            // A read may have copied the old value from the second level in the meantime.
-            _fills.InvalidateKey(key);
-            _memory.Remove(key);
-        }
+        return ChangeAsync(new Removal(Array.FindAll(all, IsValid), []), secondLevel, null, cancellationToken);
     }
 
     public override ValueTask RemoveByTagAsync(string tag, CancellationToken cancellationToken = default) =>
         RemoveByTagAsync([tag], cancellationToken);
 
-    public override ValueTask RemoveByTagAsync(IEnumerable<string> tags, CancellationToken cancellationToken = default)
-    {
-        string[] all = tags?.Where(static tag => !string.IsNullOrWhiteSpace(tag)).ToArray() ?? [];
-        return ChangeAsync(InvalidationKind.Tags, all, RemoveLocallyAsync, cancellationToken);
+    public override ValueTask RemoveByTagAsync(IEnumerable<string> tags, CancellationToken cancellationToken = default) =>
+        ChangeAsync(new Removal([], SelectTags(tags)), secondLevel, null, cancellationToken);
 
-        ValueTask RemoveLocallyAsync(string tag)
-        {
-            _fills.InvalidateTag(tag);
-            return _inner.RemoveByTagAsync(tag, cancellationToken);
-        }
+    public ValueTask DisposeAsync()
+    {
+        secondLevel?.Dispose();
+        return invalidator.DisposeAsync();
     }
 
-    public ValueTask DisposeAsync() => _invalidator.DisposeAsync();
+    /// <summary>A service provider that is disposed synchronously refuses services that have only <see cref="DisposeAsync"/>.</summary>
+    public void Dispose() => DisposeAsync().AsTask().GetAwaiter().GetResult();
 
-    private static HybridCacheEntryOptions WithFlags(HybridCacheEntryOptions? options, Flags flags) =>
-        new() { Expiration = options?.Expiration, LocalCacheExpiration = options?.LocalCacheExpiration, Flags = flags };
+    private static string[] SelectTags(IEnumerable<string>? tags) =>
+        tags?.Where(static tag => !string.IsNullOrWhiteSpace(tag)).Distinct().ToArray() ?? [];
 
-    private void CountBypass() => Bypasses.Add(1, new KeyValuePair<string, object?>("group", Group.Name));
+    private static HybridCacheEntryOptions ToLocal(HybridCacheEntryOptions? options, Flags flags) => new()
+    {
+        Expiration = options?.Expiration,
+        LocalCacheExpiration = options?.LocalCacheExpiration,
+        Flags = flags | Flags.DisableDistributedCache,
+    };
 
+    private Flags GetFlags(HybridCacheEntryOptions? options) => options?.Flags ?? settings.DefaultEntryOptions?.Flags ?? Flags.None;
+
+    /// <summary>The rule of Microsoft's cache, which sees only the ids.</summary>
+    private bool IsValid(string? key) =>
+        !string.IsNullOrWhiteSpace(key) && key.Length <= settings.MaximumKeyLength && !key.AsSpan().ContainsAnyInRange('\0', '\x1f');
+
+    /// <summary>Changes the second level first, so that an instance that has dropped its local entry cannot copy the old one.</summary>
+    /// <param name="set">The local entry of a set, and the write of its value to the second level.</param>
     private async ValueTask ChangeAsync(
-        InvalidationKind kind, string[] names, Func<string, ValueTask> change, CancellationToken cancellationToken)
+        Removal removal, SecondLevel? level, (LocalEntry Entry, Func<SecondLevel, Task> Write)? set, CancellationToken cancellationToken)
     {
-        if (names.Length == 0) return;
-        await Group.Started.WaitAsync(cancellationToken).ConfigureAwait(false);
-        // The first announcement keeps running factories from writing to the second level after the change.
-        if (_hasSecondLevel && kind is InvalidationKind.Keys)
-            await _invalidator.AnnounceAsync(kind, names).WaitAsync(cancellationToken).ConfigureAwait(false);
-        try
+        if (removal is { Keys: [], Tags: [] }) return;
+        await ChangeEverywhereAsync().IgnoreFailureIfAbandoned().WaitAsync(cancellationToken).ConfigureAwait(false);
+
+        // A caller that cancels only stops waiting, because half a removal would leave stale entries.
+        async Task ChangeEverywhereAsync()
         {
-            // One failure of the second level must not keep the other names in the local cache.
-            await Task.WhenAll(names.Select(name => change(name).AsTask())).ConfigureAwait(false);
-        }
-        finally
-        {
-            await _invalidator.AnnounceAsync(kind, names).WaitAsync(cancellationToken).ConfigureAwait(false);
+            var (kind, spared) = (InvalidationKind.NotRemoved, (LocalEntry?)null);
+            try
+            {
+                if (level is not null) await level.RemoveAsync(removal, CancellationToken.None).ConfigureAwait(false);
+                kind = InvalidationKind.Removed;
+                if (level is not null && set?.Write is { } write) await write(level).ConfigureAwait(false);
+                spared = set?.Entry;
+            }
+            finally
+            {
+                if (kind is InvalidationKind.NotRemoved) level?.Distrust();
+                index.Remove(removal, spared);
+                await invalidator.AnnounceAsync(kind, removal).ConfigureAwait(false);
+            }
         }
     }
 
-    private async ValueTask<T> FillAsync<TState, T>(
-        string key, TState state, Func<TState, CancellationToken, ValueTask<T>> factory, HybridCacheEntryOptions? options, Flags flags,
-        string[] tags, CancellationToken cancellationToken)
+    private async ValueTask<T> LoadAsync<T>(
+        string key, Func<CancellationToken, ValueTask<T>> factory, HybridCacheEntryOptions? options, Flags flags, string[] tags,
+        CancellationToken cancellationToken)
     {
         await Group.Started.WaitAsync(cancellationToken).ConfigureAwait(false);
         if (!await Lease.AcquireAsync(cancellationToken).ConfigureAwait(false))
         {
-            // The second level is bypassed too, because its entries are checked against this instance's memory of removed tags.
             flags |= Flags.DisableLocalCache | Flags.DisableDistributedCache;
-            CountBypass();
+            Bypasses.Add(1, new KeyValuePair<string, object?>("group", Group.Name));
         }
-        // A caller that only peeks gets a miss, as the default value, instead of waiting for a factory.
-        if ((flags & Flags.DisableUnderlyingData) != 0 && _fills.IsStale(key)) return default!;
-
-        if (await _fills.JoinAsync(key, tags, cancellationToken).ConfigureAwait(false) is not { } fill)
-        {
-            // Microsoft's cache would let this caller join the factory that hangs.
-            CountBypass();
-            return (flags & Flags.DisableUnderlyingData) != 0 ? default! : await factory(state, cancellationToken).ConfigureAwait(false);
-        }
-        var load = LoadAsync(fill, CreateAsync, options, flags, tags).IgnoreFailureIfAbandoned();
+        var level = secondLevel is { IsTrusted: true } ? secondLevel : null;
+        var read = (flags & Flags.DisableDistributedCacheRead) == 0 ? level : null;
+        var written = (flags & Flags.DisableDistributedCacheWrite) == 0 ? level : null;
+        var (entry, local, context) = (index.BeginLoad(key, tags), ToLocal(options, flags), ExecutionContext.Capture());
         try
         {
-            return await load.WaitAsync(cancellationToken).ConfigureAwait(false);
+            // Microsoft's cache calls no factory for a caller that only peeks.
+            if ((flags & Flags.DisableUnderlyingData) != 0 && read is not null
+                && ((flags & Flags.DisableLocalCacheRead) != 0 || index.FindStored(key) != entry)
+                && await read.TryReadAsync<T>(entry, cancellationToken).ConfigureAwait(false) is (true, var peeked))
+            {
+                var copy = ToLocal(options, flags & ~Flags.DisableUnderlyingData);
+                await inner.SetAsync(entry.Id, peeked, copy, null, cancellationToken).ConfigureAwait(false);
+                return peeked;
+            }
+            return await inner.GetOrCreateAsync(entry.Id, CreateAsync, local, null, cancellationToken).ConfigureAwait(false);
         }
         finally
         {
-            _fills.StopWaiting(fill, isCanceled: !load.IsCompleted);
+            index.EndLoad(entry);
         }
 
-        async ValueTask<T> CreateAsync()
+        async ValueTask<T> CreateAsync(CancellationToken canceled)
         {
-            // The caller must be able to cancel a factory that blocks.
-            if (cancellationToken.CanBeCanceled) await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
-            return await factory(state, fill.Cancellation.Token).ConfigureAwait(false);
-        }
-    }
+            if (context is not null) ExecutionContext.Restore(context);   // Microsoft's cache drops it if the caller can cancel.
+            var found = read is null ? (false, default!) : await read.TryReadAsync<T>(entry, canceled).ConfigureAwait(false);
+            if (found is (true, var stored)) return stored;
+            string[]? tokens = found is null || written is null
+                ? null
+                : await written.TryCaptureAsync(key, tags, options, canceled).ConfigureAwait(false);
+            var value = await factory(canceled).ConfigureAwait(false);
 
-    // Microsoft's cache gets no cancellation token, so that this method ends only after the value was stored. It would write to the
-    // second level in the background, where nothing could withhold a stale value, so this method writes it.
-    private async Task<T> LoadAsync<T>(
-        CacheFill fill, Func<ValueTask<T>> create, HybridCacheEntryOptions? options, Flags flags, string[] tags)
-    {
-        bool isStoring = false;
-        try
-        {
-            bool isCreator = false;
-            var value = await _inner.GetOrCreateAsync(
-                fill.Key,
-                _ =>
-                {
-                    isCreator = true;
-                    return create();
-                },
-                WithFlags(options, flags | Flags.DisableDistributedCacheWrite), tags).ConfigureAwait(false);
-            isStoring = isCreator && _hasSecondLevel && (flags & Flags.DisableDistributedCacheWrite) == 0 && !fill.IsStale;
-            if (isStoring) _ = StoreAsync(fill, value, WithFlags(options, flags | Flags.DisableLocalCacheWrite), tags);
+            // The caller does not wait for the write, so a slow second level delays no read.
+            if (tokens is not null && !entry.IsRemoved) _ = written?.TryStoreAsync(key, value, tags, tokens, options);
             return value;
-        }
-        finally
-        {
-            if (!isStoring) _fills.EndLoad(fill);
-        }
-    }
-
-    /// <summary>The caller already has the value, so a slow second level delays no read. The fill lasts as long as the write.</summary>
-    private async Task StoreAsync<T>(CacheFill fill, T value, HybridCacheEntryOptions options, string[] tags)
-    {
-        try
-        {
-            await _inner.SetAsync(fill.Key, value, options, tags).ConfigureAwait(false);
-            if (fill.IsStale) await _invalidator.RetractAsync(fill.Key).ConfigureAwait(false);
-        }
-        catch (Exception failure)
-        {
-            BackgroundWork.ReportFailure(failure);
-        }
-        finally
-        {
-            _fills.EndLoad(fill);
         }
     }
 }

@@ -1,3 +1,4 @@
+using Membership.AspNetCore.Caching;
 using Membership.AspNetCore.Hybrid;
 using Membership.AspNetCore.Messaging;
 using Membership.Client;
@@ -24,7 +25,10 @@ public static class MembershipHybridCacheExtensions
     /// Registers Microsoft's <see cref="HybridCache"/>, in place of <c>AddHybridCache</c> or in addition to it. Each set or removal, by key
     /// or by tag, invalidates the local caches of the other instances. An instance that may miss invalidations bypasses the cache.
     /// </summary>
-    /// <remarks>Also calls <c>AddMembership</c>, and registers the health check <see cref="HealthCheck"/>.</remarks>
+    /// <remarks>
+    /// A set or removal throws if it has not reached the others within the <see cref="MembershipCacheOptions.Timeout"/> of the options with
+    /// this name. Also calls <c>AddMembership</c>, and registers the health check <see cref="HealthCheck"/>.
+    /// </remarks>
     /// <param name="services">The service collection to add to.</param>
     /// <param name="name">The application's name, 1 to 64 bytes. Instances with the same name invalidate each other's entries.</param>
     /// <param name="configure">Configures Microsoft's cache.</param>
@@ -48,15 +52,19 @@ public static class MembershipHybridCacheExtensions
     private static MembershipHybridCache Create(IServiceProvider provider, string name)
     {
         var options = provider.GetRequiredService<IOptions<HybridCacheOptions>>().Value;
-        // Microsoft's cache ignores a second level that is only in memory.
-        var secondLevel = options.DistributedCacheServiceKey is { } key
+        var shared = options.DistributedCacheServiceKey is { } key
             ? provider.GetRequiredKeyedService<IDistributedCache>(key)
             : provider.GetService<IDistributedCache>();
-        return new MembershipHybridCache(
-            provider.GetRequiredService<MembershipClient>(), name, provider.GetRequiredKeyedService<HybridCache>(InnerKey),
-            provider.GetRequiredService<IMemoryCache>(), options.DefaultEntryOptions?.Flags ?? HybridCacheEntryFlags.None,
-            hasSecondLevel: secondLevel is not null && secondLevel.GetType() != typeof(MemoryDistributedCache),
-            provider.GetService<TimeProvider>() ?? TimeProvider.System, provider.GetRequiredService<ILogger<MembershipHybridCache>>());
+        var (time, logger) = (provider.GetRequiredService<TimeProvider>(), provider.GetRequiredService<ILogger<MembershipHybridCache>>());
+        var index = new LocalIndex(provider.GetRequiredService<IMemoryCache>(), time);
+
+        // Like Microsoft's cache, this one ignores a second level that is only in memory.
+        var secondLevel = shared is null || shared.GetType() == typeof(MemoryDistributedCache)
+            ? null
+            : new SecondLevel(shared, index, options, provider, time, logger);
+        var timeout = provider.GetRequiredService<IOptionsMonitor<MembershipCacheOptions>>().Get(name).Timeout;
+        var invalidator = new CacheInvalidator(provider.GetRequiredService<MembershipClient>(), name, index, secondLevel, timeout, logger);
+        return new MembershipHybridCache(provider.GetRequiredKeyedService<HybridCache>(InnerKey), options, index, secondLevel, invalidator);
     }
 
     /// <summary>Joins the group as the host starts, without delaying it, and reports the group's health.</summary>
@@ -68,10 +76,7 @@ public static class MembershipHybridCacheExtensions
 
         public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
-        public async Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default)
-        {
-            await _group.Started.WaitAsync(cancellationToken).ConfigureAwait(false);
-            return _group.CheckHealth(longOutageStatus: HealthStatus.Degraded);
-        }
+        public Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default) =>
+            Task.FromResult(_group.CheckHealth(longOutageStatus: HealthStatus.Degraded));
     }
 }

@@ -21,16 +21,16 @@ internal sealed class InstanceGroup : IAsyncDisposable
     private readonly GroupStream _stream;
     private readonly InstanceInbox _inbox;
     private readonly InstanceOutbox _outbox;
+    private readonly HeldMessages _held;
+    private readonly JudgedViews _judged = new();
     private readonly PendingDeliveries _deliveries;
     private readonly TimeSpan _sendTimeout;
     private readonly CancellationTokenSource _stopping = new();
-    private readonly TaskCompletionSource _firstJoin = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _firstOutcome = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly List<PendingDelivery> _processed = [];   // Belongs to the inbox's worker.
     private Task _loops = Task.CompletedTask;
     private volatile ProcessGroup? _group;
     private volatile Outage? _outage;
-    private volatile bool _isAvailable;
     private volatile bool _isJoined;
     private volatile IReadOnlyList<Member> _members = [];
     private volatile bool _hasConcurrentSenders;
@@ -46,6 +46,7 @@ internal sealed class InstanceGroup : IAsyncDisposable
         _stream = client.CreateGroupStream(client.Options.Label, DefaultLease);
         _inbox = new InstanceInbox(inboxBytesMax, Process, CompleteProcessed, CompleteDiscarded, OnOverflow);
         _outbox = new InstanceOutbox(_stream, Send);
+        _held = new HeldMessages(_outbox);
         _deliveries = new PendingDeliveries(Time, sendTimeout, Abandon);
     }
 
@@ -56,10 +57,13 @@ internal sealed class InstanceGroup : IAsyncDisposable
     public bool IsJoined => _isJoined;
 
     /// <summary>Whether this instance is a member of the group, in a partition with quorum.</summary>
-    public bool IsAvailable => _isAvailable;
+    public bool IsAvailable => _held.IsOpen;
 
     /// <summary>Whether a gap has begun and not ended. Unlike <see cref="IsAvailable"/>, this does not cover the first join.</summary>
     public bool IsInGap => _outage is not null;
+
+    /// <summary>The cause of the current gap, or null.</summary>
+    public string? Obstacle => _outage?.Cause;
 
     /// <summary>The other instances, as of the event that the handler is processing.</summary>
     public IEnumerable<Member> Others => _members.Where(member => member != _self);
@@ -74,23 +78,24 @@ internal sealed class InstanceGroup : IAsyncDisposable
         _loops = ClientTelemetry.StartOutsideTrace(() => Task.WhenAll(RepeatAsync(ReadGroupAsync), RepeatAsync(WatchQuorumAsync)));
     }
 
-    /// <summary>Sends a message, which is copied at once. The task completes when this instance has processed it.</summary>
+    /// <summary>Sends a message, which is copied at once. The task completes when this instance has processed it with quorum.</summary>
+    /// <remarks>During a gap, the message waits for its end.</remarks>
     /// <exception cref="GroupSendException">The send failed or timed out.</exception>
     public Task SendAsync(InstanceMessageWriter message)
     {
-        var delivery = _deliveries.Add(out bool isAlone);
-        BinaryPrimitives.WriteInt64LittleEndian(message.Written.Span, delivery.Number);
-        if (_group is not null) _outbox.Add(delivery, message.Written, expectsMore: !isAlone || _hasConcurrentSenders);
-        else _ = SendAfterFirstJoinAsync(delivery, message.Written.ToArray());
+        var delivery = Number(message, out bool isAlone);
+        if (!_held.TryHold(delivery, message.Written)) _outbox.Add(delivery, message.Written, !isAlone || _hasConcurrentSenders);
         return delivery.Task;
     }
 
-    /// <summary>Completes when this instance has processed every message that was acknowledged before the call.</summary>
+    /// <summary>Completes when this instance has processed every message that was acknowledged before the call. Needs a join.</summary>
     /// <exception cref="GroupSendException">The probe failed or timed out.</exception>
     public Task ProbeAsync()
     {
         using var probe = InstanceMessageWriter.Begin(InstanceMessageReader.ProbeKind);
-        return SendAsync(probe);
+        var delivery = Number(probe, out bool isAlone);
+        _outbox.Add(delivery, probe.Written, expectsMore: !isAlone || _hasConcurrentSenders);
+        return delivery.Task;
     }
 
     /// <param name="longOutageStatus">The status after an outage has outlasted the grace period of the client's health checks.</param>
@@ -105,7 +110,7 @@ internal sealed class InstanceGroup : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         if (_stopping.IsCancellationRequested) return;
-        _isAvailable = false;
+        _held.Close();
         _outbox.Flush();
         await _stopping.CancelAsync().ConfigureAwait(false);
         await _loops.ConfigureAwait(false);
@@ -114,13 +119,20 @@ internal sealed class InstanceGroup : IAsyncDisposable
         _firstOutcome.TrySetResult();
     }
 
-    private async Task WaitForFirstOutcomeAsync() =>
-        await _firstOutcome.Task.WaitAsync(_client.Options.CallTimeout, Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-
-    private async Task SendAfterFirstJoinAsync(PendingDelivery delivery, byte[] message)
+    private async Task WaitForFirstOutcomeAsync()
     {
-        await _firstJoin.Task.WaitAsync(_sendTimeout, Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (_group is not null && !delivery.Task.IsCompleted) _outbox.Add(delivery, message, expectsMore: false);
+        await _firstOutcome.Task.WaitAsync(_client.Options.CallTimeout, Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        Queue(() =>
+        {
+            if (!IsAvailable && !IsInGap) BeginGap(InstanceGap.Disconnected, "The daemon has not answered.");
+        });
+    }
+
+    private PendingDelivery Number(InstanceMessageWriter message, out bool isAlone)
+    {
+        var delivery = _deliveries.Add(out isAlone);
+        BinaryPrimitives.WriteInt64LittleEndian(message.Written.Span, delivery.Number);
+        return delivery;
     }
 
     private void Send(ReadOnlyMemory<byte> payload, ReadOnlySpan<PendingDelivery> deliveries)
@@ -146,7 +158,7 @@ internal sealed class InstanceGroup : IAsyncDisposable
     {
         _telemetry.RecordSendFailure();
         if (delivery.Send?.Task.Exception?.InnerException is GroupSendException failure) return failure;
-        bool isUnsent = delivery.Send is { } send ? _stream.TryWithdrawSend(send) : _group is null;
+        bool isUnsent = _held.TryWithdraw(delivery) || (delivery.Send is { } send && _stream.TryWithdrawSend(send));
         string cause = _stopping.IsCancellationRequested
             ? "the application has stopped."
             : $"no delivery within {_sendTimeout.TotalMilliseconds} ms. {_outage?.Cause}".TrimEnd();
@@ -171,17 +183,21 @@ internal sealed class InstanceGroup : IAsyncDisposable
         {
             var group = await _stream.JoinAsync(Name, new GroupOptions(), _stopping.Token).ConfigureAwait(false);
             (var ended, _group) = (_group, group);
-            _firstJoin.TrySetResult();
             if (ended is not null) await ended.DisposeAsync().ConfigureAwait(false);
             await foreach (var update in group.ReadInPlaceAsync(Receive, _stopping.Token).ConfigureAwait(false))
             {
-                if (update is GroupUpdate.MembersChanged changed) Queue(() => OnMembersChanged(changed));
-                else if (update is GroupUpdate.Interrupted interrupted) Queue(() => OnDisconnected(interrupted.Cause.Message));
+                if (update is GroupUpdate.Interrupted interrupted) Queue(() => OnDisconnected(interrupted.Cause.Cause));
+                if (update is not GroupUpdate.MembersChanged changed) continue;
+                Queue(() => OnMembersChanged(changed));
+
+                // The messages that waited for a partition follow at once. None may count before the instance knows its side.
+                if (changed.Reason is V1.GroupReason.NodeDown)
+                    await _judged.WaitAsync(changed.ViewNumber, _stopping.Token).ConfigureAwait(false);
             }
         }
         catch (Exception failure)
         {
-            Queue(() => OnDisconnected(failure.Message));
+            Queue(() => OnDisconnected((failure as MembershipException)?.Cause ?? failure.Message));
         }
     }
 
@@ -193,11 +209,13 @@ internal sealed class InstanceGroup : IAsyncDisposable
             {
                 var gap = cluster.IsCurrent ? InstanceGap.NoQuorum : InstanceGap.Disconnected;
                 Queue(cluster.IsQuorate ? OnQuorate : () => OnInquorate(gap, cluster.Reason));
+                _judged.OnJudged(cluster.IsCurrent ? cluster.ViewNumber : null);
             }
         }
         catch (Exception failure)
         {
             Queue(() => OnInquorate(InstanceGap.Disconnected, failure.Message));
+            _judged.OnJudged(null);
         }
     }
 
@@ -222,7 +240,14 @@ internal sealed class InstanceGroup : IAsyncDisposable
         }
         if (item.Message is null) return;
         _telemetry.RecordReceived();
-        if (TakeDelivery(item) is { } delivery) _processed.Add(delivery);
+        if (TakeDelivery(item) is not { } delivery) return;
+        if (IsAvailable || item.Message[sizeof(long)] == InstanceMessageReader.ProbeKind) _processed.Add(delivery);
+        else
+        {
+            _telemetry.RecordSendFailure();
+            delivery.Fail(new GroupSendException(
+                MembershipReason.NotPossibleNow, true, $"Sending to {Name}: the message may have reached only some instances. {Obstacle}"));
+        }
     }
 
     // Senders that resume together send their next messages in one batch.
@@ -243,6 +268,7 @@ internal sealed class InstanceGroup : IAsyncDisposable
     private void OnMembersChanged(GroupUpdate.MembersChanged changed)
     {
         (_self, _members, _isJoined) = (changed.Self, changed.Members, true);
+        if (changed.Left.Contains(_self)) OnDisconnected("The daemon is stopping.");
         if (changed.Left.Count > 0 && changed.Reason is not V1.GroupReason.Leave) _telemetry.ReportLost(changed);
         _handler.OnMembersChanged(changed);
         BecomeAvailableIfPossible();
@@ -291,7 +317,7 @@ internal sealed class InstanceGroup : IAsyncDisposable
 
     private void BeginGap(InstanceGap gap, string cause)
     {
-        _isAvailable = false;
+        _held.Close();
         if (_outage is null) _telemetry.ReportGap(gap, cause);
         _outage = _outage is { } earlier ? earlier with { Cause = cause } : new Outage(gap, cause, Time.GetTimestamp());
         _firstOutcome.TrySetResult();
@@ -300,13 +326,14 @@ internal sealed class InstanceGroup : IAsyncDisposable
 
     private void BecomeAvailableIfPossible()
     {
-        if (!_isJoined || !_isQuorate || _awaitedProbe is not null) return;
+        if (!_isJoined || !_isQuorate || _awaitedProbe is not null || _stopping.IsCancellationRequested) return;
         if (_outage is { } outage)
         {
             _telemetry.ReportGapEnded(Time.GetElapsedTime(outage.Since));
             _handler.OnGapEnded(outage.Gap);
         }
-        (_isAvailable, _outage) = (true, null);
+        _outage = null;
+        _held.Open();
         _firstOutcome.TrySetResult();
     }
 

@@ -77,7 +77,10 @@ internal sealed class PendingDelivery(long number, long startedAt)
 
     public long StartedAt => startedAt;
 
-    /// <summary>The group message that carries this one, or null while it waits for its batch or the first join.</summary>
+    /// <summary>Belongs to <see cref="HeldMessages"/>.</summary>
+    public bool IsHeld { get; set; }
+
+    /// <summary>The group message that carries this one, or null while it is held or waits for its batch.</summary>
     public PendingSend? Send { get; set; }
 
     public void Fail(Exception failure)

@@ -17,17 +17,19 @@ public static class MembershipSessionServiceCollectionExtensions
 {
     /// <summary>Registers sessions, a distributed cache for them, and shared Data Protection keys. Then call <c>UseSession</c>.</summary>
     /// <remarks>
-    /// A session is stored before its response starts, and a request fails if its session cannot be read or stored. The cache also becomes
-    /// the <see cref="IDistributedCache"/>, unless the application has another. The name also names the key ring and the application
-    /// for Data Protection, unless the application configures these itself.
+    /// A session is stored before its response starts, and a request fails if its session cannot be read or stored. Their cache has the
+    /// name as its service key. Unless the application has another <see cref="IDistributedCache"/>, it gets a separate one, so that nothing
+    /// evicts sessions. The name also names the key ring and the application for Data Protection, unless the application configures these.
     /// </remarks>
     /// <param name="services">The service collection to add to.</param>
-    /// <param name="name">The name of the cache, as for <c>AddMembershipDistributedCache</c>, which can set its options.</param>
+    /// <param name="name">The name of the cache and of its <see cref="MembershipCacheOptions"/>.</param>
     /// <param name="configure">Configures the cookie and the idle timeout.</param>
     public static IServiceCollection AddMembershipSession(
         this IServiceCollection services, string name, Action<SessionOptions>? configure = null)
     {
         DistributedCacheServiceCollectionExtensions.AddKeyedCache(services, name);
+        DistributedCacheServiceCollectionExtensions.AddSharedCache(services, name);
+        services.AddKeyedSingleton(name, (provider, _) => new SessionEvictions(name, provider.GetRequiredService<ILogger<ISession>>()));
         if (services.LastOrDefault(static service => service.ServiceType == typeof(IDistributedCache) && !service.IsKeyedService)
             is var registered && (registered is null || registered.ImplementationType == typeof(MemoryDistributedCache)))
             services.AddMembershipDistributedCache(name);
@@ -46,12 +48,15 @@ public static class MembershipSessionServiceCollectionExtensions
         services.AddOptions<KeyManagementOptions>().PostConfigure<IServiceProvider>(
             (options, provider) => options.XmlRepository ??= CheckpointKeyRepository.Create(provider, name));
 
-        // The default name is the content root, which may differ between instances and between deployments.
-        services.AddOptions<DataProtectionOptions>().PostConfigure<IServiceProvider>((options, provider) =>
-        {
-            if (options.ApplicationDiscriminator == provider.GetApplicationUniqueIdentifier()
-                && provider.GetRequiredService<IOptions<KeyManagementOptions>>().Value.XmlRepository is CheckpointKeyRepository)
-                options.ApplicationDiscriminator = name;
-        });
+        // The default name is the content root, which may differ between instances and between deployments. This setting directly follows
+        // the default, so that SetApplicationName wins even if it names the content root.
+        var framework = services.First(static service => service.ServiceType == typeof(IConfigureOptions<DataProtectionOptions>)
+            && service.ImplementationType?.Assembly == typeof(DataProtectionOptions).Assembly);
+        services.Insert(services.IndexOf(framework) + 1, ServiceDescriptor.Singleton<IConfigureOptions<DataProtectionOptions>>(
+            provider => new ConfigureOptions<DataProtectionOptions>(options =>
+            {
+                if (provider.GetRequiredService<IOptions<KeyManagementOptions>>().Value.XmlRepository is CheckpointKeyRepository)
+                    options.ApplicationDiscriminator = name;
+            })));
     }
 }

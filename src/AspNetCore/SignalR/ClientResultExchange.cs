@@ -24,7 +24,7 @@ internal sealed class ClientResultExchange(
         var invocation = new InvocationMessage($"m{Guid.NewGuid():N}", method, arguments);
         string id = invocation.InvocationId!;   // Set in the line above.
         var call = new Call(connectionId, typeof(T));
-        lock (_gate) (_calls[id], call.Local) = (call, connections.Find(connectionId));
+        lock (_gate) (_calls[id], call.Local) = (call, connections.FindUnmuted(connectionId));
         try
         {
             // Nothing waits for a local write, so that the call also ends if the connection closes in the middle of it.
@@ -139,7 +139,7 @@ internal sealed class ClientResultExchange(
         BufferedHubConnection? connection;
         lock (_gate)
         {
-            connection = connections.Find(message.ReadString());
+            connection = connections.FindUnmuted(message.ReadString());
             if (connection is not null) _forwards[id] = new Forward(connection, caller);
         }
         if (connection is null) _ = NotifyAsync(HubMessageKind.NoConnection, id);

@@ -14,6 +14,7 @@ internal sealed class HubBackplane : IInstanceGroupHandler, IAsyncDisposable
     private readonly HubTelemetry _telemetry;
     private readonly HubConnectionTable _connections = new();
     private readonly List<BufferedHubConnection> _receivers = [];   // Belongs to the handler's methods.
+    private ITimer? _strandedTimer;
 
     public HubBackplane(MembershipClient client, string name, IHubProtocol[] protocols, MembershipBackplaneOptions options, ILogger logger)
     {
@@ -53,7 +54,7 @@ internal sealed class HubBackplane : IInstanceGroupHandler, IAsyncDisposable
     {
         ArgumentNullException.ThrowIfNull(id);
         if (cancellationToken.IsCancellationRequested) return Task.FromCanceled(cancellationToken);
-        return _connections.Find(id) is { } local
+        return _connections.FindUnmuted(id) is { } local
             ? local.WriteAsync(new InvocationMessage(method, arguments)).WaitAsync(cancellationToken)
             : SendAsync(HubMessageKind.ToConnections, [id], [], method, arguments, cancellationToken);
     }
@@ -79,14 +80,8 @@ internal sealed class HubBackplane : IInstanceGroupHandler, IAsyncDisposable
         ArgumentNullException.ThrowIfNull(connectionId);
         ArgumentNullException.ThrowIfNull(groupName);
         if (cancellationToken.IsCancellationRequested) return Task.FromCanceled(cancellationToken);
-        // Hubs add new connections to groups, and clients must be able to connect without the daemon.
-        if (!Group.IsJoined && _connections.ChangeGroup(change, connectionId, groupName)) return Task.CompletedTask;
-        // The connection may be in the other partition, and would stay in its groups unnoticed.
-        if (Group is { IsJoined: true, IsInGap: true } && _connections.Find(connectionId) is null)
-        {
-            return Task.FromException(new GroupSendException(
-                MembershipReason.NotPossibleNow, false, $"{Group.Name} has no quorum, so it cannot change another instance's groups."));
-        }
+        // Hubs add new connections to groups, which needs no other instance.
+        if (!Group.IsAvailable && _connections.ChangeGroup(change, connectionId, groupName)) return Task.CompletedTask;
         using var message = InstanceMessageWriter.Begin((byte)change);
         message.WriteString(connectionId);
         message.WriteString(groupName);
@@ -128,21 +123,33 @@ internal sealed class HubBackplane : IInstanceGroupHandler, IAsyncDisposable
 
     public void OnGap(InstanceGap gap)
     {
-        // Without quorum the group still works among the instances of this partition.
-        if (gap is not InstanceGap.NoQuorum) Results.OnAnswersLost();
-        if (gap is not InstanceGap.Overflow) return;
-        Results.AnnounceDiscarded();
-        CloseAll("overflow");
+        Results.OnAnswersLost();
+        if (gap is InstanceGap.Overflow)
+        {
+            Results.AnnounceDiscarded();
+            CloseAll("overflow");
+        }
+        else if (_options.ClosesConnectionsAfterGap)
+        {
+            // A connection that was closed at once would come straight back. Readiness fails after the same time.
+            var grace = MembershipHealthProbe.GracePeriod;
+            _connections.IsMuted = true;
+            _strandedTimer ??= Group.Time.CreateTimer(_ => CloseAll("gap"), null, grace, grace);
+        }
     }
 
     public void OnGapEnded(InstanceGap gap)
     {
-        if (gap is not InstanceGap.Overflow && _options.ClosesConnectionsAfterGap) CloseAll("gap");
+        if (_strandedTimer is null) return;
+        _strandedTimer.Dispose();
+        CloseAll("gap");
+        (_strandedTimer, _connections.IsMuted) = (null, false);
     }
 
     public async ValueTask DisposeAsync()
     {
         await Group.DisposeAsync().ConfigureAwait(false);
+        _strandedTimer?.Dispose();
         Results.OnAnswersLost();
     }
 
@@ -157,6 +164,7 @@ internal sealed class HubBackplane : IInstanceGroupHandler, IAsyncDisposable
 
     private void FanOut(HubMessageKind kind, InstanceMessageReader message)
     {
+        if (_connections.IsMuted) return;
         try
         {
             _connections.Select(kind, message.ReadStrings(), _receivers);

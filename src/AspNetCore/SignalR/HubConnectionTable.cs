@@ -9,6 +9,10 @@ internal sealed class HubConnectionTable
     private readonly Dictionary<string, BufferedHubConnection> _connections = new(StringComparer.Ordinal);
     private readonly Dictionary<string, HashSet<BufferedHubConnection>> _groups = new(StringComparer.Ordinal);
     private readonly Dictionary<string, HashSet<BufferedHubConnection>> _users = new(StringComparer.Ordinal);
+    private volatile bool _isMuted;
+
+    /// <summary>Whether the connections may have missed a message. They then get no other until they are closed.</summary>
+    public bool IsMuted { get => _isMuted; set => _isMuted = value; }
 
     public void Add(BufferedHubConnection connection)
     {
@@ -34,6 +38,8 @@ internal sealed class HubConnectionTable
     {
         lock (_gate) return _connections.GetValueOrDefault(id);
     }
+
+    public BufferedHubConnection? FindUnmuted(string id) => _isMuted ? null : Find(id);
 
     /// <summary>Adds a connection to a group or removes it. Returns false if the connection is not local.</summary>
     public bool ChangeGroup(HubMessageKind change, string id, string group)

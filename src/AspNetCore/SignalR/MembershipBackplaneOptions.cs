@@ -21,7 +21,7 @@ public sealed class MembershipBackplaneOptions
     public TimeSpan SendTimeout { get; set; } = TimeSpan.FromSeconds(5);
 
     /// <summary>
-    /// Whether an instance closes its connections when it returns from a disconnection or a loss of quorum. Default true: the clients
+    /// Whether an instance without its daemon or quorum closes its connections, after 10 s or when it returns. Default true: the clients
     /// reconnect, and can reload what they have missed. If false, they silently miss messages and changes of their groups.
     /// </summary>
     public bool ClosesConnectionsAfterGap { get; set; } = true;

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Diagnostics;
 using System.Diagnostics.Metrics;
 using Membership.AspNetCore.Caching;
 using Membership.Client;
@@ -59,7 +60,7 @@ public sealed class CacheClusterTests : CacheInstances
     }
 
     [Fact(Timeout = Limit)]
-    public async Task Cache_outlasts_a_rolling_deployment_and_starts_empty_after_its_last_instance()
+    public async Task Cache_outlasts_a_rolling_deployment_and_its_last_instance()
     {
         var old = await OpenAsync(1);
         await GetCache(old).SetAsync("a", [1], Forever);
@@ -71,8 +72,24 @@ public sealed class CacheClusterTests : CacheInstances
 
         await next.StopAsync();
 
-        Assert.Null(await GetCache(await OpenAsync(3)).GetAsync("a"));
+        Assert.Equal([2], await GetCache(await OpenAsync(3)).GetAsync("b"));
         await Assert.ThrowsAnyAsync<MembershipException>(() => GetCache(next).GetAsync("a"));
+    }
+
+    [Fact(Timeout = Limit)]
+    public async Task Entries_age_while_they_are_parked()
+    {
+        var first = await OpenAsync(1);
+        await GetCache(first).SetAsync("idle", [1], new DistributedCacheEntryOptions { SlidingExpiration = TimeSpan.FromMinutes(20) });
+        await GetCache(first).SetAsync("lasting", [2], new DistributedCacheEntryOptions { SlidingExpiration = TimeSpan.FromHours(2) });
+        await first.StopAsync();
+
+        var parked = Cluster.GetNode(1).World.ParkedCopies;
+        var (replica, copy) = Assert.Single(parked);
+        parked[replica] = copy with { ParkedAt = copy.ParkedAt - (3600 * Stopwatch.Frequency) };
+
+        var cache = GetCache(await OpenAsync(3));
+        Assert.Equal((false, true), (await cache.GetAsync("idle") is not null, await cache.GetAsync("lasting") is not null));
     }
 
     [Fact(Timeout = Limit)]

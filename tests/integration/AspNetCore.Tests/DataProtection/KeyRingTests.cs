@@ -55,6 +55,19 @@ public sealed class KeyRingTests : CacheInstances
             second.GetAllElements().Select(static element => (string?)element.Attribute("id")));
     }
 
+    [Fact]
+    public void Ring_that_several_instances_copy_has_each_key_once()
+    {
+        XElement[] keys = [CreateKey("first", days: 0), CreateKey("simultaneous", days: 0), CreateKey("successor", days: 90)];
+
+        foreach (var ring in new[] { Open(1, "a"), Open(2, "a") })
+        {
+            foreach (var key in keys) ring.StoreElement(key, "");
+        }
+
+        Assert.Equal(keys.Select(static key => $"{key}"), Open(3, "a").GetAllElements().Select(static key => $"{key}"));
+    }
+
     [Fact(Timeout = Limit)]
     public async Task Key_that_does_not_fit_leaves_no_parts_and_a_missing_part_is_an_error()
     {

@@ -1,5 +1,8 @@
+using System.Diagnostics.Metrics;
 using Membership.AspNetCore.Hybrid;
+using Membership.AspNetCore.Messaging;
 using Membership.AspNetCore.Tests.Instances;
+using Membership.Client;
 using Microsoft.Extensions.Caching.Hybrid;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
@@ -75,11 +78,11 @@ public class HybridCacheTests
     }
 
     [Fact]
-    public async Task Value_that_was_invalidated_on_its_way_to_the_second_level_is_retracted()
+    public async Task Value_that_was_invalidated_on_its_way_to_the_second_level_is_not_read_from_there()
     {
         await using var farm = await StartAsync(hasSecondLevel: true);
         var pause = new Pause();
-        farm.BeforeWrite = (instance, _) => instance == 2 ? pause.WaitAsync() : Task.CompletedTask;
+        farm.BeforeWrite = (instance, key) => (instance, key) == (2, Key) ? pause.WaitAsync() : Task.CompletedTask;
         Assert.Equal("old", await farm.ReadAsync(2));
         await pause.Reached;
 
@@ -87,23 +90,100 @@ public class HybridCacheTests
         await farm.Cache(1).RemoveAsync(Key);
         await farm.CatchUpAsync();
         pause.End();
+        await farm.Cluster.WaitUntilAsync(() => farm.SecondLevel.ContainsKey(Key));
 
-        // The first of these reads waits for the end of the stale write.
-        Assert.Equal(("new", "new"), (await farm.ReadAsync(2), await farm.ReadAsync(3)));
+        Assert.Equal(("new", "new"), (await farm.ReadAsync(3), await farm.ReadAsync(2)));
     }
 
     [Fact]
-    public async Task Set_that_the_second_level_refuses_leaves_no_old_value_there()
+    public async Task Set_that_the_second_level_refuses_throws_and_leaves_no_old_value()
     {
         await using var farm = await StartAsync(hasSecondLevel: true);
         await farm.Cache(1).SetAsync(Key, "old");
         farm.BeforeWrite = static (_, _) => Task.FromException(new IOException("too large"));
 
         farm.Database = "new";
-        await farm.Cache(1).SetAsync(Key, "new");
+        await Assert.ThrowsAsync<IOException>(() => farm.Cache(1).SetAsync(Key, "set").AsTask());
         await farm.CatchUpAsync();
 
         Assert.Equal(["new", "new", "new"], await farm.ReadAllAsync());
+    }
+
+    [Fact]
+    public async Task Removal_that_the_second_level_refuses_throws_and_still_holds()
+    {
+        await using var farm = await StartAsync(hasSecondLevel: true);
+        await farm.ReadAllAsync();
+        farm.BeforeRemoval = static () => Task.FromException(new IOException("unreachable"));
+
+        farm.Database = "new";
+        await Assert.ThrowsAsync<IOException>(() => farm.Cache(1).RemoveAsync(Key).AsTask());
+        await farm.CatchUpAsync();
+
+        Assert.Equal(["new", "new", "new"], await farm.ReadAllAsync());
+    }
+
+    [Theory]
+    [InlineData(InvalidationKind.Keys, Key)]
+    [InlineData(InvalidationKind.Tags, Tag)]
+    internal async Task Removal_by_an_instance_that_knows_no_tokens_holds_in_both_levels(InvalidationKind kind, string name)
+    {
+        await using var farm = await StartAsync(hasSecondLevel: true);
+        await farm.ReadAllAsync();
+        await using var earlier = await farm.Cluster.Client(1).JoinAsync(InstanceGroupNames.ForHybridCache(farm.Name));
+
+        farm.Database = "new";
+        await earlier.SendAsync(Encode());
+        await farm.CatchUpAsync();
+
+        Assert.Equal(["new", "new", "new"], await farm.ReadAllAsync());
+
+        byte[] Encode()
+        {
+            using var message = InstanceMessageWriter.Begin((byte)kind);
+            message.WriteStrings([name]);
+            return message.Written.ToArray();
+        }
+    }
+
+    [Fact]
+    public async Task Copy_from_the_second_level_has_the_tags_and_the_expiry_of_its_entry()
+    {
+        var clock = new FakeTimeProvider(DateTimeOffset.UtcNow);
+        await using var farm = await StartAsync(hasSecondLevel: true, clock, clock);
+        await farm.Cache(1).SetAsync("tagged", "set", tags: [Tag]);
+        await farm.Cache(1).SetAsync("brief", "set", new() { Expiration = TimeSpan.FromSeconds(10) });
+        await farm.CatchUpAsync();
+        Assert.Equal(("set", "set"), (await ReadAsync("tagged"), await ReadAsync("brief")));
+
+        await farm.Cache(1).RemoveByTagAsync(Tag);
+        await farm.CatchUpAsync();
+        clock.Advance(TimeSpan.FromSeconds(10));
+
+        Assert.Equal(("loaded", "loaded"), (await ReadAsync("tagged"), await ReadAsync("brief")));
+
+        ValueTask<string> ReadAsync(string key) => farm.Cache(2).GetOrCreateAsync(key, static _ => ValueTask.FromResult("loaded"));
+    }
+
+    [Fact]
+    public async Task Factory_sees_the_context_of_a_caller_that_can_cancel()
+    {
+        await using var farm = await StartAsync(hasSecondLevel: false);
+        using var cancellation = new CancellationTokenSource();
+        var user = new AsyncLocal<string> { Value = "ann" };
+
+        Assert.Equal(
+            "ann", await farm.Cache(1).GetOrCreateAsync(Key, _ => ValueTask.FromResult(user.Value), cancellationToken: cancellation.Token));
+    }
+
+    [Fact]
+    public void Provider_can_be_disposed_synchronously()
+    {
+        var provider = new ServiceCollection().AddMembership(static options => options.Endpoint = $"unix:///{Guid.NewGuid()}")
+            .AddMembershipHybridCache("tool").Services.BuildServiceProvider();
+        provider.GetRequiredService<HybridCache>();
+
+        Assert.Null(Record.Exception(provider.Dispose));
     }
 
     [Fact]
@@ -136,10 +216,9 @@ public class HybridCacheTests
     [Theory]
     [InlineData("invalidated")]
     [InlineData("canceled")]
-    public async Task Factory_that_hangs_holds_up_later_callers_for_a_limited_time(string fate)
+    public async Task Factory_that_hangs_holds_up_no_later_caller(string fate)
     {
-        var clock = new FakeTimeProvider(DateTimeOffset.UtcNow);
-        await using var farm = await StartAsync(hasSecondLevel: false, clock);
+        await using var farm = await StartAsync(hasSecondLevel: false);
         using var cancellation = new CancellationTokenSource();
         var pause = new Pause();
         var hanging = farm.ReadAsync(1, _ => pause.WaitAsync(), cancellation.Token);
@@ -152,15 +231,8 @@ public class HybridCacheTests
         }
 
         farm.Database = "new";
-        var later = farm.ReadAsync(1);
-        Assert.False(later.IsCompleted);
-        await farm.Cluster.WaitUntilAsync(() =>
-        {
-            clock.Advance(FillTracker.WaitMax);
-            return later.IsCompleted;
-        });
 
-        Assert.Equal(("new", "new"), (await later, await farm.ReadAsync(1)));
+        Assert.Equal(("new", "new"), (await farm.ReadAsync(1), await farm.ReadAsync(1)));
         pause.End();
     }
 
@@ -177,10 +249,8 @@ public class HybridCacheTests
 
         await farm.Cache(1).RemoveByTagAsync(Tag);
         await farm.CatchUpAsync();
-        slow.Advance(2 * lead);
 
-        using var timeout = new CancellationTokenSource(AppInstance.WaitTimeout);
-        while (await farm.ReadAsync(2) != "new") await farm.CatchUpAsync().WaitAsync(timeout.Token);
+        Assert.Equal("new", await farm.ReadAsync(2));
     }
 
     [Fact]
@@ -239,14 +309,69 @@ public class HybridCacheTests
 
     [Theory]
     [MemberData(nameof(Faults))]
-    public async Task Removal_in_a_gap_reaches_the_others_after_it(string fault, bool hasSecondLevel)
+    public async Task Removal_waits_out_a_short_gap(string fault, bool hasSecondLevel)
     {
         await using var farm = await StartAsync(hasSecondLevel);
         await BreakNode3Async(farm, fault);
         Assert.Equal("old", await farm.ReadAsync(1));
 
         farm.Database = "new";
-        await farm.Cache(3).RemoveAsync(Key);
+        var removal = farm.Cache(3).RemoveAsync(Key).AsTask();
+        await farm.CatchUpAsync(1, 2);
+        Assert.False(removal.IsCompleted);
+        await RepairNode3Async(farm, fault);
+        await removal;
+        await farm.CatchUpAsync();
+
+        Assert.Equal(["new", "new", "new"], await farm.ReadAllAsync());
+    }
+
+    [Fact]
+    public async Task Removal_that_is_sent_into_a_new_partition_takes_effect_or_throws()
+    {
+        await using var farm = await StartAsync(hasSecondLevel: false, TimeSpan.FromSeconds(1));
+        await farm.ReadAllAsync();
+
+        farm.Cluster.Partition([1, 2], [3]);
+        farm.Database = "new";
+
+        // A node that has the token delivers one message before anything shows the partition. The others then empty their caches.
+        await Assert.ThrowsAsync<MembershipException>(async () =>
+        {
+            await farm.Cache(3).RemoveAsync(Key);
+            await farm.Cache(3).RemoveAsync(Key);
+        });
+        await farm.Cluster.SettleAsync();
+        await farm.CatchUpAsync(1);
+        Assert.Equal("new", await farm.ReadAsync(1));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Clean_restart_of_a_daemon_keeps_the_caches_of_the_others(bool hasSecondLevel)
+    {
+        await using var farm = await StartAsync(hasSecondLevel);
+        await farm.ReadAllAsync();
+
+        farm.Database = "not invalidated";
+        await BreakNode3Async(farm, "restart");
+        await RepairNode3Async(farm, "restart");
+
+        Assert.Equal(["old", "old", hasSecondLevel ? "old" : "not invalidated"], await farm.ReadAllAsync());
+    }
+
+    [Theory]
+    [MemberData(nameof(Faults))]
+    public async Task Removal_in_a_long_gap_throws_and_reaches_the_others_after_it(string fault, bool hasSecondLevel)
+    {
+        await using var farm = await StartAsync(hasSecondLevel, TimeSpan.FromMilliseconds(500));
+        await BreakNode3Async(farm, fault);
+        Assert.Equal("old", await farm.ReadAsync(1));
+
+        farm.Database = "new";
+        var failure = await Assert.ThrowsAsync<MembershipException>(() => farm.Cache(3).RemoveAsync(Key).AsTask());
+        Assert.DoesNotContain("group", failure.Message, StringComparison.OrdinalIgnoreCase);
         await RepairNode3Async(farm, fault);
 
         using var timeout = new CancellationTokenSource(AppInstance.WaitTimeout);
@@ -285,8 +410,13 @@ public class HybridCacheTests
         await using var farm = await StartAsync(hasSecondLevel: true);
         await farm.ReadAllAsync();
         using var resume = new ManualResetEventSlim();
-        farm.BeforeWrite = (instance, _) => Task.FromResult(instance != 2 || resume.Wait(AppInstance.WaitTimeout));
-        await farm.Cache(1).RemoveByTagAsync("blocks instance 2");
+        using var blocker = new MeterListener { InstrumentPublished = static (each, all) => all.EnableMeasurementEvents(each) };
+        blocker.SetMeasurementEventCallback<long>((_, _, tags, _) =>
+        {
+            if (tags is [var group, { Value: "tag" }] && farm.Group(2).Name.Equals(group.Value)) resume.Wait(AppInstance.WaitTimeout);
+        });
+        blocker.Start();
+        await farm.Cache(1).RemoveByTagAsync("blocks the other instances");
 
         farm.Database = "new";
         await farm.Cache(1).RemoveAsync(Key);
@@ -340,7 +470,7 @@ public class HybridCacheTests
         else farm.Cluster.Start(3);
         await farm.Cluster.SettleAsync();
         await farm.Cluster.WaitUntilAsync(() => farm.Group(3).IsAvailable);
-        await farm.CatchUpAsync();
+        await farm.CatchUpAsync(1, 2);
     }
 
     private sealed class Pause

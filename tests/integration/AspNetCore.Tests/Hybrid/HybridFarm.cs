@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Membership.AspNetCore.Caching;
 using Membership.AspNetCore.Hybrid;
 using Membership.AspNetCore.Messaging;
 using Membership.AspNetCore.Tests.Instances;
@@ -32,10 +33,16 @@ internal sealed class HybridFarm : IAsyncDisposable
     /// <summary>Runs before each write to the second level, with the instance's number and the key.</summary>
     public Func<int, string, Task> BeforeWrite { get; set; } = static (_, _) => Task.CompletedTask;
 
+    public Func<Task> BeforeRemoval { get; set; } = static () => Task.CompletedTask;
+
     public AppInstance this[int instance] => _instances[instance - 1];
 
     /// <param name="clocks">The clocks of the first instances. The others use the system's.</param>
-    public static async Task<HybridFarm> StartAsync(bool hasSecondLevel, params TimeProvider[] clocks)
+    public static Task<HybridFarm> StartAsync(bool hasSecondLevel, params TimeProvider[] clocks) =>
+        StartAsync(hasSecondLevel, AppInstance.WaitTimeout, clocks);
+
+    /// <param name="timeoutOfThird">How long a removal of the third instance waits for the end of a gap.</param>
+    public static async Task<HybridFarm> StartAsync(bool hasSecondLevel, TimeSpan timeoutOfThird, params TimeProvider[] clocks)
     {
         var farm = new HybridFarm(await TestCluster.StartAsync());
         foreach (int node in farm.Cluster.Nodes)
@@ -44,6 +51,8 @@ internal sealed class HybridFarm : IAsyncDisposable
             {
                 if (node <= clocks.Length) services.AddSingleton(clocks[node - 1]);
                 services.AddHybridCache();
+                services.Configure<MembershipCacheOptions>(
+                    farm.Name, options => options.Timeout = node == 3 ? timeoutOfThird : AppInstance.WaitTimeout);
                 services.AddMembershipHybridCache(farm.Name).Services.UseTestCluster(farm.Cluster, node);
                 if (hasSecondLevel) services.AddSingleton<IDistributedCache>(new SharedCache(farm, node));
             }));
@@ -94,10 +103,10 @@ internal sealed class HybridFarm : IAsyncDisposable
             Set(key, value, options);
         }
 
-        public Task RemoveAsync(string key, CancellationToken token = default)
+        public async Task RemoveAsync(string key, CancellationToken token = default)
         {
+            await farm.BeforeRemoval();
             Remove(key);
-            return Task.CompletedTask;
         }
 
         public Task RefreshAsync(string key, CancellationToken token = default) => Task.CompletedTask;

@@ -1,6 +1,7 @@
 using System.Net;
 using Membership.AspNetCore.Caching;
 using Membership.AspNetCore.Tests.Caching;
+using Membership.AspNetCore.Tests.Instances;
 using Membership.Testing;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.DataProtection;
@@ -72,6 +73,47 @@ public sealed class SessionTests : CacheInstances
 
         Assert.Same(host.Services.GetRequiredKeyedService<IDistributedCache>("pages"), GetCache(host));
         Assert.Equal("own", host.Services.GetRequiredService<IOptions<DataProtectionOptions>>().Value.ApplicationDiscriminator);
+    }
+
+    [Theory(Timeout = Limit)]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Only_sessions_evict_sessions_and_that_is_logged(bool namesCacheAlike)
+    {
+        const int EvictionEvent = 8331;
+        await using var instance = new AppInstance(services =>
+        {
+            services.AddMembershipSession(Name).UseTestCluster(Cluster, 1)
+                .Configure<MembershipCacheOptions>(
+                    Name, static cache => (cache.SizeLimit, cache.Timeout) = (2 << 20, TimeSpan.FromHours(1)));
+            if (namesCacheAlike) services.AddMembershipDistributedCache(Name);
+        });
+        var sessions = instance.Get<IServiceProvider>().GetRequiredKeyedService<IDistributedCache>(Name);
+        var other = instance.Get<IDistributedCache>();
+        await sessions.SetStringAsync("ann", "cart");
+
+        await FillAsync(other);
+        Assert.Equal(("cart", null), (await sessions.GetStringAsync("ann"), await other.GetStringAsync("0")));
+        Assert.False(instance.HasLogged(EvictionEvent));
+
+        await FillAsync(sessions);
+        await Cluster.WaitUntilAsync(() => instance.HasLogged(EvictionEvent));
+
+        static async Task FillAsync(IDistributedCache cache)
+        {
+            for (int key = 0; key < 3; key++) await cache.SetAsync($"{key}", new byte[800_000]);
+        }
+    }
+
+    [Fact(Timeout = Limit)]
+    public async Task Application_name_that_equals_the_content_root_is_kept()
+    {
+        string root = (await StartAsync(1, static services => services.AddDataProtection().PersistKeysToMembership())).Services
+            .GetApplicationUniqueIdentifier()!;
+
+        var host = await StartAsync(1, services => services.AddMembershipSession(Name).AddDataProtection().SetApplicationName(root));
+
+        Assert.Equal(root, host.Services.GetRequiredService<IOptions<DataProtectionOptions>>().Value.ApplicationDiscriminator);
     }
 
     private async Task<WebApplication> OpenAsync(int node, string? contentRoot = null)

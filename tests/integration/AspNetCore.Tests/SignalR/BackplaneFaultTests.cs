@@ -110,7 +110,7 @@ public class BackplaneFaultTests
     [InlineData("partition", "no_quorum")]
     public async Task Gap_is_reported_on_both_sides_and_only_the_returning_instance_closes_its_connections(string fault, string reason)
     {
-        await using var farm = await HubFarm.StartAsync();
+        await using var farm = await HubFarm.StartAsync(configure: static options => options.SendTimeout = AppInstance.WaitTimeout);
         using var counters = new GroupCounters(farm.Name);
         var (unaffected, affected) = (await farm.ConnectAsync(1), await farm.ConnectAsync(3));
         var asking = farm.Hub(1).Clients.Client(affected.Id).InvokeAsync<int>("Ask", CancellationToken.None);
@@ -130,17 +130,37 @@ public class BackplaneFaultTests
         Assert.NotEqual(HealthStatus.Healthy, await farm[3].CheckHealthAsync(MembershipBackplaneExtensions.HealthCheck));
         Assert.Equal(HealthStatus.Healthy, await farm[1].CheckHealthAsync(MembershipBackplaneExtensions.HealthCheck));
         Assert.True(counters[$"membership.backplane.gaps {reason}"] > 0);
-        if (fault == "partition")
-            await Assert.ThrowsAsync<GroupSendException>(() => farm.Hub(3).Groups.RemoveFromGroupAsync(unaffected.Id, "staff"));
+        await farm.Hub(1).Clients.All.SendAsync(Method, "missed");
+        var waiting = farm.Hub(3).Clients.All.SendAsync(Method, "held");
+        var direct = farm.Hub(3).Clients.Client(affected.Id).SendAsync(Method, "direct");
 
         if (fault == "partition") farm.Cluster.Heal();
         else farm.Cluster.Start(3);
         await farm.Cluster.SettleAsync();
         await farm.Cluster.WaitUntilAsync(() => farm[3].HasLogged(GapEndedEvent));
 
-        await affected.ExpectCloseAsync();
+        await Task.WhenAll(waiting, direct).WaitAsync(AppInstance.WaitTimeout);
+        Assert.Empty(await affected.ExpectCloseAsync());
         await ExpectWorkingAsync(farm, 3);
-        Assert.Equal("working", await unaffected.ReceiveAsync());
+        Assert.Equal(["missed", "held"], await unaffected.ReceiveUntilAsync("working"));
+    }
+
+    [Fact]
+    public async Task Instance_that_stays_without_quorum_fails_its_sends_and_closes_its_connections()
+    {
+        await using var farm = await HubFarm.StartAsync();
+        var stranded = await farm.ConnectAsync(3);
+        var everyone = farm.Hub(3).Clients.All;
+
+        farm.Cluster.Partition([1, 2], [3]);
+
+        // A node that has the token delivers one message before anything shows the partition.
+        var early = await Record.ExceptionAsync(() => everyone.SendAsync(Method, "early"));
+        if (early is null) Assert.Equal("early", await stranded.ReceiveAsync());
+        var inFlight = early ?? await Record.ExceptionAsync(() => everyone.SendAsync(Method, "in flight"));
+        Assert.True(Assert.IsType<GroupSendException>(inFlight).IsIndeterminate);
+        Assert.False((await Assert.ThrowsAsync<GroupSendException>(() => everyone.SendAsync(Method, "held"))).IsIndeterminate);
+        Assert.Empty(await stranded.ExpectCloseAsync());
     }
 
     [Fact]
@@ -161,7 +181,7 @@ public class BackplaneFaultTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task Without_a_daemon_clients_connect_and_a_broadcast_fails_for_good(bool hadJoined)
+    public async Task Without_a_daemon_a_broadcast_fails_for_good(bool hadJoined)
     {
         await using var farm = await HubFarm.StartAsync(configure: static options => options.SendTimeout = TimeSpan.FromMilliseconds(1));
         if (hadJoined) await farm.ConnectAsync(3);
@@ -172,7 +192,6 @@ public class BackplaneFaultTests
         await farm.Cluster.WaitUntilAsync(() => farm[3].HasLogged(GapEvent));
         await farm.WaitUntilDisconnectedAsync(3);
 
-        await farm.ConnectAsync(3);
         var failure = await Assert.ThrowsAsync<GroupSendException>(() => everyone.SendAsync(Method, "withdrawn"));
         farm.Cluster.Start(3);
         await farm.Cluster.WaitUntilAsync(() => farm[3].HasLogged(GapEndedEvent));
@@ -189,7 +208,8 @@ public class BackplaneFaultTests
         using var counters = new GroupCounters(farm.Name);
         farm.Cluster.Crash(3);
 
-        await (await farm.ConnectAsync<GreetingHub>(3)).ExpectCloseAsync();
+        await using var turnedAway = await HubTestClient.ShakeHandsAsync<GreetingHub>(farm[3]);
+        await turnedAway.ExpectCloseAsync();
         Assert.Equal(1, counters["membership.signalr.closed_connections setup_failed"]);
 
         farm.Cluster.Start(3);

@@ -56,6 +56,14 @@ internal sealed class HubTestClient : IAsyncDisposable, IConnectionLifetimeNotif
     public static async Task<HubTestClient> ConnectAsync<THub>(
         AppInstance instance, string? user = null, string protocol = "json", PipeScheduler? scheduler = null) where THub : Hub
     {
+        var client = await ShakeHandsAsync<THub>(instance, user, protocol, scheduler);
+        Assert.Equal("welcome", await client.ReceiveAsync());
+        return client;
+    }
+
+    public static async Task<HubTestClient> ShakeHandsAsync<THub>(
+        AppInstance instance, string? user = null, string protocol = "json", PipeScheduler? scheduler = null) where THub : Hub
+    {
         var client = new HubTestClient(scheduler);
         var connection = new DefaultConnectionContext(client.Id)
         {
@@ -66,7 +74,6 @@ internal sealed class HubTestClient : IAsyncDisposable, IConnectionLifetimeNotif
         client._serving = instance.Get<HubConnectionHandler<THub>>().OnConnectedAsync(connection);
         await client.WriteAsync(new { protocol, version = 1 });
         Assert.Equal("{}", (await client.ReadAsync()).GetRawText());
-        Assert.Equal("welcome", await client.ReceiveAsync());
         return client;
     }
 
@@ -99,13 +106,14 @@ internal sealed class HubTestClient : IAsyncDisposable, IConnectionLifetimeNotif
         return received;
     }
 
-    /// <summary>Skips invocations until the server closes the connection, which must allow the client to reconnect.</summary>
-    public async Task ExpectCloseAsync()
+    /// <summary>Returns what arrives until the server closes the connection, which must allow the client to reconnect.</summary>
+    public async Task<List<JsonElement>> ExpectCloseAsync()
     {
+        List<JsonElement> received = [];
         JsonElement message;
-        do message = await ReadAsync();
-        while (!HasType(message, HubProtocolConstants.CloseMessageType));
+        while (!HasType(message = await ReadAsync(), HubProtocolConstants.CloseMessageType)) received.Add(message);
         Assert.True(message.GetProperty("allowReconnect").GetBoolean());
+        return received;
     }
 
     /// <summary>Returns the id of the next invocation, which must expect a result.</summary>
