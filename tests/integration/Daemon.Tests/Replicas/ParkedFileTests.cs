@@ -3,7 +3,6 @@ using Grpc.Core;
 using Membership.Client.Replicas;
 using Membership.Daemon.Replicas;
 using Microsoft.Extensions.Time.Testing;
-using Xunit;
 
 namespace Membership.Daemon.Tests.Replicas;
 
