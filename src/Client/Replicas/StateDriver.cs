@@ -138,7 +138,7 @@ internal sealed class StateDriver<TState, TResult>(
 
     public override void LoadParked(ParkedLoad load) => RunInBackground(async disconnected =>
     {
-        using var call = Parking.Load(load.Replica, disconnected);
+        using var call = Parking.Load(load.Owner, disconnected);
         using var source = new ParkingReadStream(call, () => Core.IsCurrent(load));
         try
         {

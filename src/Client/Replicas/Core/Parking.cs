@@ -19,7 +19,7 @@ internal sealed record ParkedSearch(ReplicaId? Found, bool IsExpected, bool IsCo
 }
 
 /// <summary>One attempt to load the parked copy of a replica.</summary>
-internal sealed class ParkedLoad(ReplicaId replica)
+internal sealed class ParkedLoad(ReplicaId owner)
 {
-    public ReplicaId Replica => replica;
+    public ReplicaId Owner => owner;
 }

@@ -118,7 +118,7 @@ internal sealed partial class ReplicaCore
 
     private void Learn(ReplicaRecord record)
     {
-        if (_parkedLoad is { } load && !record.Lists(load.Replica)) _parkedLoad = null;
+        if (_parkedLoad is { } load && !record.Lists(load.Owner)) _parkedLoad = null;
         if (record.Epoch != Known.Epoch)
         {
             (_proposalRounds, _orphanedRounds, _search) = (0, 0, null);

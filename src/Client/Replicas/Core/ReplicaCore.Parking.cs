@@ -51,7 +51,7 @@ internal sealed partial class ReplicaCore
         ReplaceCopy(offer.Tail, offer.Exceptions);
         CommitThrough(formerCount);
         StopFollowing();
-        (_predecessors, Obstacle) = ([load.Replica], "");
+        (_predecessors, Obstacle) = ([load.Owner], "");
     }
 
     public void OnParkedLoadFailed() => (_parkedLoad, _search, _isWaitingForTick) = (null, null, true);

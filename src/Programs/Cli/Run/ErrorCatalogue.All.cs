@@ -28,7 +28,7 @@ internal static partial class ErrorCatalogue
         HostInUse, SetupFailed, LoginDisabled, PageNotServed, CannotServePage, PageServerFailed,
         NoSuchCheckpoint, CheckpointConflict, CheckpointFenced, CheckpointsFull, CheckpointsUnavailable, CheckpointOutcomeUnknown,
         CheckpointNameReserved, CheckpointInUse,
-        NoSuchState, StateInUse, StateUnreadable, StateListsReplicas,
+        NoSuchState, StateInUse, StateUnreadable, StateListsReplicas, StateNotCleared,
         NoFreeDemoPort, OtherMember, BadBackup, RestoreRefused, BackupLacksCheckpoints, BackupIsPoorer, InternalError,
     ];
 }

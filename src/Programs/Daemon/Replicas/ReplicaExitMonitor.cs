@@ -11,8 +11,8 @@ namespace Membership.Daemon.Replicas;
 /// <summary>Removes a local replica from its state's record once its process has exited, as it would have done itself (R7).</summary>
 /// <param name="request">Submits a request to the checkpoints.</param>
 internal sealed class ReplicaExitMonitor(
-    NodeId self, Func<CheckpointRequest, CancellationToken, Task<CheckpointResult>> request, WatchedReplicasFile file, ParkedFileStore parked,
-    ILogger logger, TimeProvider time) : IDaemonModule
+    NodeId self, Func<CheckpointRequest, CancellationToken, Task<CheckpointResult>> request, WatchedReplicasFile file,
+    ParkedFileStore parked, ILogger logger, TimeProvider time) : IDaemonModule
 {
     /// <summary>Further replicas are not watched, like remote ones.</summary>
     private const int WatchedMax = 4096;

@@ -245,7 +245,7 @@ internal sealed class ModelReplica : IReplicaEffects
 
     private void LoadParked(ParkedLoad load) => Feed(core =>
     {
-        var parked = GetLastCopies()[load.Replica];
+        var parked = GetLastCopies()[load.Owner];
         (Applied, _hasChanged, Loads) = ([.. parked.Applied], true, Loads + 1);
         core.OnParkedLoaded(load, parked.Withdrawal.Copy!, ParkedAge);   // Only a copy is parked.
     });

@@ -149,6 +149,7 @@ public class BackplaneFaultTests
     public async Task Instance_that_stays_without_quorum_fails_its_sends_and_closes_its_connections()
     {
         await using var farm = await HubFarm.StartAsync();
+        await farm.ConnectAsync(1);   // An instance that has not joined yet is not missed.
         var stranded = await farm.ConnectAsync(3);
         var everyone = farm.Hub(3).Clients.All;
 

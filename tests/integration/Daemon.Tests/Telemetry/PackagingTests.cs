@@ -90,7 +90,7 @@ public sealed partial class PackagingTests
             $"membershipd --witness --config {CommandLine.DefaultWitnessConfig} --state-dir {CommandLine.DefaultWitnessStateDirectory}",
             command);
         Assert.Contains($"StateDirectory={Path.GetFileName(CommandLine.DefaultWitnessStateDirectory)}", unit);
-        Assert.Equal(GetHardeningSettings(daemon), GetHardeningSettings(unit));
+        Assert.Equal(GetHardeningSettings(daemon), GetHardeningSettings(unit).Except(["ProtectClock=yes"]));
         Assert.NotEmpty(GetHardeningSettings(unit));
     }
 

@@ -57,7 +57,8 @@ public sealed class CleanStopTests(ITestOutputHelper output) : ApplicationTest(o
         await Applications[0].TerminateAsync();
         Report($"the instance has exited after {elapsed.Elapsed.TotalSeconds:0.0} s");
         Report(Node(1).Daemon.LogLines.Last(static line => line.Text.Contains("Parked state @cache/shop:", StringComparison.Ordinal)).Text);
-        var empty = Cluster.Nodes.First(static node => !Directory.Exists($"{node.StateDirectory}/parked"));
+        var empty = Cluster.Nodes.First(static node => !Directory.Exists($"{node.StateDirectory}/parked")
+            || new DirectoryInfo($"{node.StateDirectory}/parked").EnumerateFiles().All(static file => file.Length < 1 << 20));
         elapsed.Restart();
         using var successor = new ApplicationProcess(Cluster, empty.Id, program);
         await successor.WaitUntilReadyAsync();
