@@ -48,6 +48,18 @@ public static class DeterministicShims
     /// <summary>Replaces <c>Task.Run</c>. Runs the asynchronous function as an actor that the explorer schedules.</summary>
     public static Task Run(Func<Task?> start) => World.StartActor("run", async () => await (start() ?? Task.CompletedTask));
 
+    /// <inheritdoc cref="Run(Func{Task})"/>
+    public static Task Run(Func<Task?> start, CancellationToken cancellationToken) =>
+        cancellationToken.IsCancellationRequested ? Task.FromCanceled(cancellationToken) : Run(start);
+
+    /// <inheritdoc cref="Run(Func{Task})"/>
+    public static async Task<T> Run<T>(Func<Task<T>> start)
+    {
+        T result = default!;
+        await Run(async () => { result = await start(); });
+        return result;
+    }
+
     /// <summary>Replaces <c>Task.Run</c>. Runs the action as an actor that the explorer schedules.</summary>
     public static Task Run(Action act) => World.StartActor("run", () =>
     {
