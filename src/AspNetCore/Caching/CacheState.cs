@@ -35,7 +35,8 @@ internal sealed class CacheState(TimeProvider time, Action<bool>? onEvicted) : I
     public CacheState Load(Stream source)
     {
         using var reader = new BinaryReader(source);
-        for (int left = reader.ReadInt32(); left > 0; left--)
+        var (count, start) = (reader.ReadInt32(), _schedule.Now);
+        for (int left = count; left > 0; left--)
         {
             var (key, value) = (reader.ReadString(), GC.AllocateUninitializedArray<byte>(reader.ReadInt32()));
             source.ReadExactly(value);
@@ -44,7 +45,7 @@ internal sealed class CacheState(TimeProvider time, Action<bool>? onEvicted) : I
         }
         return this;
 
-        TimeSpan ReadDeadline() => _schedule.ToDeadline(new TimeSpan(reader.ReadInt64()));
+        TimeSpan ReadDeadline() => ExpirySchedule.ToDeadline(new TimeSpan(reader.ReadInt64()), start);
     }
 
     /// <summary>Returns an entry unless it has expired. Any thread may call this.</summary>
@@ -77,7 +78,7 @@ internal sealed class CacheState(TimeProvider time, Action<bool>? onEvicted) : I
 
     public Func<Stream, Task> Save(int format)
     {
-        var (count, entries) = (Count, _entries.Capture());
+        var (count, entries, start) = (Count, _entries.Capture(), _schedule.Now);
         return target =>
         {
             using var writer = new BinaryWriter(target);
@@ -89,8 +90,8 @@ internal sealed class CacheState(TimeProvider time, Action<bool>? onEvicted) : I
                 writer.Write(entry.Value);
                 writer.Write(entry.Stamp);
                 writer.Write(entry.Window.Ticks);
-                writer.Write(_schedule.ToRemainder(entry.Limit).Ticks);
-                writer.Write(_schedule.ToRemainder(entry.TouchDue).Ticks);
+                writer.Write(ExpirySchedule.ToRemainder(entry.Limit, start).Ticks);
+                writer.Write(ExpirySchedule.ToRemainder(entry.TouchDue, start).Ticks);
             }
             return Task.CompletedTask;
         };

@@ -4,7 +4,6 @@ using Membership.Client;
 using Membership.Client.Replicas;
 using Microsoft.Extensions.Caching.Distributed;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
-using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 
@@ -32,7 +31,7 @@ public static class DistributedCacheServiceCollectionExtensions
             provider.GetKeyedService<SessionEvictions>(name) is null ? name : GetSharedName(name)));
     }
 
-    /// <summary>Registers the cache beside that of sessions. It has their options, and starts only when it is resolved.</summary>
+    /// <summary>Registers the cache beside that of sessions. It has their options.</summary>
     internal static void AddSharedCache(IServiceCollection services, string sessions) =>
         AddReplica(services, GetSharedName(sessions), optionsName: sessions);
 
@@ -40,13 +39,15 @@ public static class DistributedCacheServiceCollectionExtensions
     {
         ArgumentNullException.ThrowIfNull(services);
         ReplicaNames.Validate(name);
+        CacheOptionsValidation.Register(services);
+        AddReplica(services, name, optionsName: name);
+    }
+
+    private static string GetSharedName(string sessions) => $"{sessions}/shared";
+
+    private static void AddReplica(IServiceCollection services, string name, string optionsName)
+    {
         if (services.Any(service => service.ServiceType == typeof(CacheReplica) && name.Equals(service.ServiceKey))) return;
-        services.AddOptions<MembershipCacheOptions>(name)
-            .Validate(static options => options.SizeLimit >= MembershipCacheOptions.SizeLimitMin, "SizeLimit must be at least 2 MiB.")
-            .Validate(static options => options.Timeout is { Ticks: > 0, TotalDays: <= 1 }, "Timeout must be positive and at most a day.")
-            .Validate(static options => options.AbandonAfter >= TimeSpan.Zero, "AbandonAfter must not be negative.")
-            .Validate(
-                static options => options.MinimumReplicas is >= 1 and <= ReplicaLimits.ReplicasMax, "MinimumReplicas must be 1 to 16.");
         services.AddMembership().AddHealthChecks()
             .Add(new HealthCheckRegistration(
                 $"membership-cache-{name}", provider => new ReplicaService(GetReplica(provider)), null,
@@ -54,24 +55,16 @@ public static class DistributedCacheServiceCollectionExtensions
             .Add(new HealthCheckRegistration(
                 $"membership-cache-{name}-live", provider => new ReplicaLivenessCheck(GetReplica(provider)), null,
                 [ReplicaServiceCollectionExtensions.LiveTag]));
-        AddReplica(services, name, optionsName: name);
-        services.AddSingleton<IHostedService>(provider => new ReplicaService(GetReplica(provider)));
-
-        CacheReplica GetReplica(IServiceProvider provider) => provider.GetRequiredKeyedService<CacheReplica>(name);
-    }
-
-    private static string GetSharedName(string sessions) => $"{sessions}/shared";
-
-    private static void AddReplica(IServiceCollection services, string name, string optionsName)
-    {
-        services
+        HostedReplicas.Register(services, GetReplica)
             .AddKeyedSingleton(name, (provider, _) => new CacheReplica(
                 provider.GetRequiredService<MembershipClient>(), name,
                 provider.GetRequiredService<IOptionsMonitor<MembershipCacheOptions>>().Get(optionsName), GetTime(provider),
                 provider.GetService<ILogger<MembershipClient>>(),
                 provider.GetKeyedService<SessionEvictions>(name) is { } sessions ? sessions.OnEvicted : null))
             .AddKeyedSingleton<IDistributedCache>(name, (provider, _) => new MembershipDistributedCache(
-                provider.GetRequiredKeyedService<CacheReplica>(name), GetTime(provider)));
+                GetReplica(provider), GetTime(provider)));
+
+        CacheReplica GetReplica(IServiceProvider provider) => provider.GetRequiredKeyedService<CacheReplica>(name);
 
         static TimeProvider GetTime(IServiceProvider provider) =>
             provider.GetService<TimeProvider>() ?? provider.GetRequiredService<MembershipClient>().Options.TimeProvider;

@@ -7,6 +7,8 @@ namespace Membership.AspNetCore.Caching;
 /// <summary>Implements the blocking and the asynchronous methods of a distributed cache on its local replica.</summary>
 internal sealed class MembershipDistributedCache(CacheReplica replica, TimeProvider time) : IBufferDistributedCache
 {
+    public string Name => replica.Name;
+
     public byte[]? Get(string key) => Copy(Read(key));
 
     public async Task<byte[]?> GetAsync(string key, CancellationToken token = default) =>

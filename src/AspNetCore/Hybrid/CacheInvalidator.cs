@@ -12,7 +12,7 @@ internal enum InvalidationKind : byte
     Keys = 1,
     Tags = 2,
 
-    /// <summary>Keys and tags, which the sender has removed from the second level.</summary>
+    /// <summary>Keys and tags, which the sender has removed from its second level, and the identity of that level.</summary>
     Removed = 3,
 
     /// <summary>Keys and tags, which the second level may still have.</summary>
@@ -72,14 +72,16 @@ internal sealed partial class CacheInvalidator : IInstanceGroupHandler, IAsyncDi
     {
         var kind = (InvalidationKind)message.Kind;
         if (isOwn || (kind is InvalidationKind.Merged && !_merged.Contains(sender))) return;
-        if (kind is not (InvalidationKind.Removed or InvalidationKind.Merged)) _secondLevel?.Distrust();
-        Apply(kind switch
+        var removal = kind switch
         {
             InvalidationKind.Keys => new Removal(message.ReadStrings(), []),
             InvalidationKind.Tags => new Removal([], message.ReadStrings()),
             InvalidationKind.Removed or InvalidationKind.NotRemoved => new Removal(message.ReadStrings(), message.ReadStrings()),
             _ => Removal.Everything,
-        });
+        };
+        bool isOutOfSecondLevel = kind is InvalidationKind.Removed && message.ReadString() == _secondLevel?.Identity;
+        if (!isOutOfSecondLevel && kind is not InvalidationKind.Merged) _secondLevel?.Distrust();
+        Apply(removal);
     }
 
     /// <summary>A lost instance may have changed data without announcing it. So may both halves of a split pair.</summary>
@@ -129,6 +131,7 @@ internal sealed partial class CacheInvalidator : IInstanceGroupHandler, IAsyncDi
             {
                 message.WriteStrings(removal.Keys);
                 message.WriteStrings(removal.Tags);
+                message.WriteString(_secondLevel?.Identity ?? "");
                 delivery = Group.SendAsync(message);
             }
             await delivery.ConfigureAwait(false);

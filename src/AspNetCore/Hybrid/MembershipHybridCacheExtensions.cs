@@ -41,6 +41,7 @@ public static class MembershipHybridCacheExtensions
         if (services.Any(static service => service.ServiceType == typeof(MembershipHybridCache)))
             throw new InvalidOperationException($"{nameof(AddMembershipHybridCache)} can be called only once.");
         if (configure is not null) services.Configure(configure);
+        CacheOptionsValidation.Register(services);
         services.AddLogging().AddMembership().AddHealthChecks()
             .Add(new HealthCheckRegistration(HealthCheck, static provider => new HostHooks(provider), null, null));
         services.AddSingleton(provider => Create(provider, name))

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Membership.AspNetCore.Caching;
 using Membership.Client;
 using Microsoft.Extensions.Caching.Distributed;
 using Microsoft.Extensions.Caching.Hybrid;
@@ -24,6 +25,9 @@ internal sealed partial class SecondLevel(
     private long _doubts;
     private long _resolvedDoubts;
     private volatile bool _isDisposed;
+
+    /// <summary>Tells different stores apart as far as possible. Two servers of one product look alike.</summary>
+    public string Identity { get; } = cache is MembershipDistributedCache own ? $"@{own.Name}" : cache.GetType().Name;
 
     /// <summary>False while the second level may hold an entry whose removal has reached this instance.</summary>
     public bool IsTrusted => Volatile.Read(ref _resolvedDoubts) == Volatile.Read(ref _doubts);

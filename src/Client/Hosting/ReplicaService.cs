@@ -1,11 +1,10 @@
 using Microsoft.Extensions.Diagnostics.HealthChecks;
-using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 
 namespace Membership.Client;
 
-/// <summary>Ties a running replica to its host's log, readiness and shutdown.</summary>
-internal sealed partial class ReplicaService(IReplica replica) : IHostedLifecycleService, IHealthCheck
+/// <summary>Ties a running replica to its host's log and readiness.</summary>
+internal sealed partial class ReplicaService(IReplica replica) : IHealthCheck
 {
     public static ReplicaOptions WithLogging(ReplicaOptions options, ILogger? logger) => logger is null
         ? options
@@ -25,19 +24,6 @@ internal sealed partial class ReplicaService(IReplica replica) : IHostedLifecycl
             : context.Registration.FailureStatus;
         return Task.FromResult(new HealthCheckResult(health, status.Description));
     }
-
-    public Task StartingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
-
-    public Task StartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
-
-    public Task StartedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
-
-    public Task StoppingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
-
-    public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
-
-    /// <summary>Runs after the last request and the other services, which may still write.</summary>
-    public Task StoppedAsync(CancellationToken cancellationToken) => replica.DisposeAsync().AsTask();
 
     [LoggerMessage(EventId = 5141, Level = LogLevel.Information, Message = "{Status}")]
     private static partial void LogStatus(ILogger logger, string status);

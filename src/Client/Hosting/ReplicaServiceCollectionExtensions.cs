@@ -2,7 +2,6 @@ using System.Diagnostics.CodeAnalysis;
 using Membership.Client;
 using Membership.Client.Replicas;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
-using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 
@@ -51,13 +50,12 @@ public static class ReplicaServiceCollectionExtensions
                 [MembershipServiceCollectionExtensions.ReadyTag]))
             .Add(new HealthCheckRegistration(
                 $"membership-state-{name}-live", provider => new ReplicaLivenessCheck(Resolve(provider)), null, [LiveTag]));
-        return services
+        return HostedReplicas.Register(services, provider => Resolve(provider))
             .AddKeyedSingleton<T>(name, (provider, _) => start(
                 provider.GetRequiredService<MembershipClient>(),
                 ReplicaService.WithLogging(
                     new BoundOptions(provider, options).Create(name), provider.GetService<ILogger<MembershipClient>>())))
-            .AddSingleton<T>(Resolve)
-            .AddSingleton<IHostedService>(provider => new ReplicaService(Resolve(provider)));
+            .AddSingleton<T>(Resolve);
 
         T Resolve(IServiceProvider provider) => provider.GetRequiredKeyedService<T>(name);
     }

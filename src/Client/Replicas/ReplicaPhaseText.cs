@@ -5,6 +5,8 @@ namespace Membership.Client.Replicas;
 /// <summary>Describes the phases of a replica, alike for logs, health checks, exceptions and <c>mbr state</c>.</summary>
 internal static class ReplicaPhaseText
 {
+    private const string CacheWaitEnds = "The wait ends after AbandonAfter, which begins up to five minutes after the cluster's start. ";
+
     public static string GetCode(ReplicaPhase phase) => JsonNamingPolicy.SnakeCaseLower.ConvertName(phase.ToString());
 
     /// <param name="name">The name that <c>mbr state</c> takes.</param>
@@ -15,7 +17,8 @@ internal static class ReplicaPhaseText
             ReplicaPhase.AwaitingQuorum => "waits for quorum; see mbr quorum status.",
             ReplicaPhase.AwaitingCheckpoints => "waits for the checkpoint that lists its replicas.",
             ReplicaPhase.AwaitingReplicas => $"waits for a replica that holds it: {Join(awaited)}. A node that is down may have its "
-                + $"parked copy. If the data is lost for good, run mbr state reset {name} to continue without it.",
+                + $"parked copy. {(name.StartsWith(ReplicaNames.CachePrefix, StringComparison.Ordinal) ? CacheWaitEnds : "")}"
+                + $"If the data is lost for good, run mbr state reset {name} to continue without it.",
             ReplicaPhase.Loading when record.Replicas is [var donor, ..] =>
                 $"is being loaded from {donor.Process}, or from a parked copy. If this lasts, read the logs of both processes.",
             ReplicaPhase.Loading => "is looking for its replicas. If none is listed, the newest copy present starts a generation.",

@@ -199,7 +199,7 @@ internal sealed class StateDriver<TState, TResult>(
         hooks?.ScheduleOf(loaded).Skip(age);
         Feed(core =>
         {
-            if (!core.IsCurrent(load)) return;
+            if (!core.IsCurrent(load) || core.TryKeepOwnCopy(load, offer.Tail)) return;
             _state = loaded;
             core.OnParkedLoaded(load, offer, age);
         });

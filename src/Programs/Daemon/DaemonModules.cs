@@ -192,7 +192,7 @@ internal sealed class DaemonModules
         var upkeep = new ParkedFileUpkeep(Self.Id, store, exchange, clock, messages, checkpoints.RequestAsync, Logger, time);
         messages.Received += exchange.OnMessage;
         messages.Received += upkeep.OnMessage;
-        return [upkeep, new ParkingApi(node, store, exchange, upkeep, clock, HandoverDriver.MayRestartAsync, time, leaving)];
+        return [upkeep, new ParkingApi(node, store, exchange, upkeep, clock, HandoverDriver.IsRestartingAsync, time, leaving)];
     }
 
     private LostDaemonSearch CreateLostDaemonSearch()

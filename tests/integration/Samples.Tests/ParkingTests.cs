@@ -60,6 +60,20 @@ public sealed class ParkingTests : IAsyncLifetime, IAsyncDisposable
     }
 
     [Fact(Timeout = Limit)]
+    public async Task Daemons_that_get_SIGTERM_before_the_replicas_stop_let_them_park()
+    {
+        var (first, second) = (await OpenAsync(1), await OpenAsync(2));
+        await first.SetAsync("a", "1");
+
+        for (var node = 1; node <= 3; node++) _cluster.Daemon(node).Terminate();
+        await WaitForExitsAsync();
+        await Task.WhenAll(first.DisposeAsync().AsTask(), second.DisposeAsync().AsTask());
+        await _cluster.StartAllAsync();
+
+        Assert.Equal("1", (await OpenAsync(3))["a"]);
+    }
+
+    [Fact(Timeout = Limit)]
     public async Task Replica_that_stops_during_a_restart_of_its_daemon_waits_to_park()
     {
         var first = await OpenAsync(1);
@@ -117,6 +131,11 @@ public sealed class ParkingTests : IAsyncLifetime, IAsyncDisposable
     private async Task StopClusterAsync()
     {
         Assert.Equal(0, Mbr("cluster", "stop", "--yes").Code);
+        await WaitForExitsAsync();
+    }
+
+    private async Task WaitForExitsAsync()
+    {
         for (var node = 1; node <= 3; node++) await _cluster.Daemon(node).WaitForExitAsync(TimeSpan.FromSeconds(60));
     }
 }

@@ -42,6 +42,17 @@ internal sealed partial class ReplicaCore
         Known = Known,
     };
 
+    /// <summary>Ends the current load and returns true if this replica's own copy is newer than the parked one.</summary>
+    /// <remarks>Only the founder of a generation that has never begun can be listed with such a copy.</remarks>
+    public bool TryKeepOwnCopy(ParkedLoad load, LogTail parked)
+    {
+        var epoch = parked.Record.Epoch;
+        if (epoch.Generation == Known.Epoch.Generation || epoch.Generation != _log.Epoch.Generation) return false;
+        if (_log.Committed <= parked.Committed + parked.Batches.Length) return false;
+        (_predecessors, _parkedLoad, Obstacle, _isReviewDue) = ([load.Owner], null, "", true);
+        return true;
+    }
+
     /// <summary>Takes the tail of the current load, after the host has replaced its state with the snapshot.</summary>
     /// <param name="age">How long the copy was parked. The lifetimes in the tail's commands are that much shorter.</param>
     public void OnParkedLoaded(ParkedLoad load, ReplicaMessage.Offer offer, TimeSpan age)

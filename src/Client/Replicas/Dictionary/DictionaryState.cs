@@ -33,7 +33,7 @@ internal sealed class DictionaryState(TimeProvider time) : IReplicatedState<Dict
     {
         var state = new DictionaryState(time);
         using var reader = new BinaryReader(source);
-        int count = reader.ReadInt32();
+        var (count, start) = (reader.ReadInt32(), state._schedule.Now);
         bool hasStamps = count == StampedLayout;
         if (hasStamps) (state._stamp, count) = (reader.ReadInt64(), reader.ReadInt32());
         for (int left = count; left > 0; left--)
@@ -41,7 +41,7 @@ internal sealed class DictionaryState(TimeProvider time) : IReplicatedState<Dict
             var (key, value) = (reader.ReadString(), GC.AllocateUninitializedArray<byte>(reader.ReadUInt16()));
             source.ReadExactly(value);
             var (stamp, remainder) = hasStamps ? (reader.ReadInt64(), new TimeSpan(reader.ReadInt64())) : (0, TimeSpan.MaxValue);
-            state.Store(key, value, stamp, remainder);
+            state.Store(key, value, stamp, ExpirySchedule.ToDeadline(remainder, start));
         }
         state._count = state._entries.Count;
         return state;
@@ -78,7 +78,7 @@ internal sealed class DictionaryState(TimeProvider time) : IReplicatedState<Dict
 
     public Func<Stream, Task> Save(int format)
     {
-        var (stamp, count, entries) = (_stamp, _entries.Count, Capture());
+        var (stamp, count, entries, start) = (_stamp, _entries.Count, Capture(), _schedule.Now);
         return target =>
         {
             using var writer = new BinaryWriter(target);
@@ -91,7 +91,7 @@ internal sealed class DictionaryState(TimeProvider time) : IReplicatedState<Dict
                 writer.Write((ushort)entry.Value.Length);
                 writer.Write(entry.Value);
                 writer.Write(entry.Stamp);
-                writer.Write(_schedule.ToRemainder(entry.Expiry?.Deadline ?? TimeSpan.MaxValue).Ticks);
+                writer.Write(ExpirySchedule.ToRemainder(entry.Expiry?.Deadline ?? TimeSpan.MaxValue, start).Ticks);
             }
             return Task.CompletedTask;
         };
@@ -147,14 +147,15 @@ internal sealed class DictionaryState(TimeProvider time) : IReplicatedState<Dict
     private void Set(ReadOnlySpan<char> key, byte[] value, TimeSpan? timeToLive)
     {
         if (_stamp != 0) _stamp++;
-        if (timeToLive is { } lifetime) Store(_entries.TryFind(key, out string? known, out _) ? known : new(key), value, _stamp, lifetime);
+        if (timeToLive is { } lifetime)
+            Store(_entries.TryFind(key, out string? known, out _) ? known : new(key), value, _stamp, _schedule.ToDeadline(lifetime));
         else _schedule.Replace(_entries.Set(key, new StoredEntry(value, _stamp, null)).Expiry, null);
         OnChanged?.Invoke(key, value);
     }
 
-    private void Store(string key, byte[] value, long stamp, TimeSpan lifetime)
+    private void Store(string key, byte[] value, long stamp, TimeSpan deadline)
     {
-        var expiry = lifetime == TimeSpan.MaxValue ? null : new Expiry(key, stamp, _schedule.ToDeadline(lifetime));
+        var expiry = deadline == TimeSpan.MaxValue ? null : new Expiry(key, stamp, deadline);
         _schedule.Replace(_entries.Set(key, new StoredEntry(value, stamp, expiry)).Expiry, expiry);
     }
 

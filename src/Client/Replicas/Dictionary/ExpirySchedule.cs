@@ -37,18 +37,19 @@ internal sealed class ExpirySchedule(TimeProvider time)
         for (var reader = new CommandReader(command[1..]); !reader.Rest.IsEmpty;) expire(reader.Bytes(), reader.Number());
     }
 
+    /// <summary>Converts a deadline for a snapshot. The result is negative if the deadline has passed.</summary>
+    /// <param name="start">One instant for the whole snapshot, so that the time that it takes to write and read lengthens no life.</param>
+    public static TimeSpan ToRemainder(TimeSpan deadline, TimeSpan start) => deadline == TimeSpan.MaxValue ? deadline : deadline - start;
+
+    /// <summary>The inverse of <see cref="ToRemainder"/>.</summary>
+    public static TimeSpan ToDeadline(TimeSpan remainder, TimeSpan start) =>
+        (Int128)remainder.Ticks + start.Ticks < long.MaxValue && remainder != TimeSpan.MaxValue ? start + remainder : TimeSpan.MaxValue;
+
     /// <summary>Ages all entries by the time for which their snapshot was parked. Call it before any reader has the state.</summary>
     public void Skip(TimeSpan age) => _skipped += age;
 
-    /// <summary>Converts a duration of a command or a snapshot. <see cref="TimeSpan.MaxValue"/> stands for never, in both.</summary>
-    public TimeSpan ToDeadline(TimeSpan lifetime)
-    {
-        var now = Now;
-        return lifetime < TimeSpan.MaxValue - now ? now - Age + lifetime : TimeSpan.MaxValue;
-    }
-
-    /// <summary>Converts a deadline for a snapshot. The result is negative if the deadline has passed.</summary>
-    public TimeSpan ToRemainder(TimeSpan deadline) => deadline == TimeSpan.MaxValue ? deadline : deadline - Now;
+    /// <summary>Converts a duration of a command. <see cref="TimeSpan.MaxValue"/> stands for never, in both.</summary>
+    public TimeSpan ToDeadline(TimeSpan lifetime) => ToDeadline(lifetime, Now - Age);
 
     /// <summary>Notes a change of one key.</summary>
     public void Replace(Expiry? former, Expiry? next)

@@ -222,6 +222,8 @@ internal static class LogEventCatalogue
         new("6091", "information", "the last replica of a replicated state has parked its copy on this node"),
         new("6092", "warning", "this node could not take the second copy of a parked state",
             "if the line names a lack of space, free some in the state directory"),
+        new("6093", "error", "this node could not store the last copy of a replicated state, which ends with its process",
+            "remove the cause that the line names, such as a lack of space in the state directory"),
         new("6150", "information", "the daemon uses a new address for a host name in a link"),
         new("6151", "warning", "a host name in a link does not resolve, or resolves to a wrong address", "check DNS and `/etc/hosts`"),
         new("6152", "warning",

@@ -284,4 +284,7 @@ internal static partial class Log
     [LoggerMessage(EventId = 6092, Level = LogLevel.Warning, Message =
         "This node keeps no second copy of the parked state {State}, and its holder will ask again: {Cause}")]
     public static partial void ParkedCopyNotFetched(ILogger logger, string state, string cause);
+
+    [LoggerMessage(EventId = 6093, Level = LogLevel.Error, Message = "The last copy of state {State} was not parked: {Cause}")]
+    public static partial void CopyNotParked(ILogger logger, string state, string cause);
 }

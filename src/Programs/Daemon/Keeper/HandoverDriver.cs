@@ -28,11 +28,14 @@ internal sealed class HandoverDriver(string node, RingHost host, LocalKeeper kee
     /// <summary>Returns true if another daemon may follow this one after SIGTERM.</summary>
     public static async Task<bool> MayRestartAsync() => await QuerySignalAsync() != ShutdownKind.ForGood;
 
+    /// <summary>Returns true if systemd is restarting this daemon.</summary>
+    public static async Task<bool> IsRestartingAsync() => await QuerySignalAsync() == ShutdownKind.Restart;
+
     /// <summary>Announces the departure of a node that has no resources to hand over, unless systemd is restarting its daemon.</summary>
     /// <param name="isSignal">As in <see cref="HandOverAsync"/>.</param>
     public async Task DepartWithoutResourcesAsync(bool isSignal)
     {
-        if (!isSignal || await QuerySignalAsync() != ShutdownKind.Restart) await RunAsync(static _ => ShutdownKind.DepartureOnly, []);
+        if (!isSignal || !await IsRestartingAsync()) await RunAsync(static _ => ShutdownKind.DepartureOnly, []);
     }
 
     /// <summary>Performs the handover and returns when the node may leave the cluster.</summary>

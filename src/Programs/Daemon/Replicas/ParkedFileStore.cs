@@ -47,9 +47,8 @@ internal sealed class ParkedFileStore(string stateDirectory, Action<string> warn
 
     /// <summary>Stores a copy, and returns once it is durable. An earlier file of the replica stays until then.</summary>
     /// <param name="readNext">Returns the next part of the copy. An empty one is the last.</param>
-    /// <param name="getTime">Called at the end, for the time since which the copy is parked.</param>
     /// <exception cref="RpcException">There is no room, or the same copy is already being written.</exception>
-    public async Task<ParkedFile> StoreAsync(string state, ReplicaId replica, Func<Task<ByteString>> readNext, Func<ParkedTime> getTime)
+    public async Task<ParkedFile> StoreAsync(string state, ReplicaId replica, Func<Task<ByteString>> readNext, ParkedTime parkedAt)
     {
         if (!_writing.TryAdd(replica, (state, 0)))
             throw new RpcException(new Status(StatusCode.Unavailable, "an earlier attempt to park this copy has not ended."));
@@ -57,7 +56,7 @@ internal sealed class ParkedFileStore(string stateDirectory, Action<string> warn
         try
         {
             var (size, sha256) = await WriteAsync(target.TemporaryPath, state, replica, await readNext(), readNext);
-            var file = new ParkedFile(state, replica, size, sha256, getTime());
+            var file = new ParkedFile(state, replica, size, sha256, parkedAt);
             File.AppendAllBytes(target.TemporaryPath, file.EncodeTrailer());
             target.Install();
             return _files[replica] = file;

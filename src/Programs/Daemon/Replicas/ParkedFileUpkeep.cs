@@ -99,7 +99,7 @@ internal sealed class ParkedFileUpkeep(
         try
         {
             var readNext = exchange.OpenRead(holder, offer, hash, _stopping);
-            await store.StoreAsync(offer.State, new ReplicaId(offer.Replica), readNext, () => parkedAt);
+            await store.StoreAsync(offer.State, new ReplicaId(offer.Replica), readNext, parkedAt);
             _stored.Writer.TryWrite(true);
         }
         catch (RpcException failure)

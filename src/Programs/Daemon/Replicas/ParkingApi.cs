@@ -12,11 +12,11 @@ using Microsoft.AspNetCore.Routing;
 namespace Membership.Daemon.Replicas;
 
 /// <summary>Implements ParkingService from proto/membership/v1/parking.proto. Callers are authorized before they reach it.</summary>
-/// <param name="mayRestart">Returns whether another daemon may follow this one after SIGTERM.</param>
+/// <param name="isRestarting">Returns whether another daemon is certain to follow this one after SIGTERM.</param>
 /// <param name="leaving">Canceled at shutdown, after the hand-over.</param>
 internal sealed class ParkingApi(
     DaemonContext node, ParkedFileStore store, ParkedFileExchange exchange, ParkedFileUpkeep upkeep, ParkingClock clock,
-    Func<Task<bool>> mayRestart, TimeProvider time, CancellationToken leaving) : ParkingService.ParkingServiceBase, IDaemonModule
+    Func<Task<bool>> isRestarting, TimeProvider time, CancellationToken leaving) : ParkingService.ParkingServiceBase, IDaemonModule
 {
     private const string LeavingMessage = "this node is leaving the cluster.";
 
@@ -40,8 +40,7 @@ internal sealed class ParkingApi(
                 var state = Printable.Escape(ReplicaNames.GetShortName(first.State));
                 if (!ReplicaNames.IsReserved(first.State) || ReplicaNames.Check(first.State[ReplicaNames.Prefix.Length..]) is not null)
                     throw ApiErrors.InvalidArgument("GROUP_NAME", $"{state} is not the name of a replicated state's checkpoint.");
-                var file = await store.StoreAsync(
-                    first.State, new ReplicaId(first.Replica), async () => (await ReadAsync(ended)).Data, () => clock.Date(TimeSpan.Zero));
+                var file = await StoreAsync(first, state, async () => (await ReadAsync(ended)).Data);
                 var elapsedMs = (long)time.GetElapsedTime(startedAt).TotalMilliseconds;
                 Log.CopyParked(node.Logger, state, file.Size, elapsedMs);
                 var spreading = upkeep.AdoptAsync(file, ended).WithStoppedAsRpcError();
@@ -125,7 +124,7 @@ internal sealed class ParkingApi(
     /// <summary>At a host's shutdown, the daemon may stop before the containers that use it. It lets their replicas park first.</summary>
     async Task IDaemonModule.HandOverAsync(bool isSigTerm)
     {
-        var isFinal = _watchers > 0 && CanPark && !(isSigTerm && await mayRestart());
+        var isFinal = _watchers > 0 && CanPark && !(isSigTerm && await isRestarting());
         if (isFinal) _stopping.SetResult();
         var startedAt = time.GetTimestamp();
         while (Volatile.Read(ref _parkers) + (isFinal ? Volatile.Read(ref _watchers) : 0) > 0
@@ -136,6 +135,19 @@ internal sealed class ParkingApi(
     }
 
     private bool CanPark => node.QuorumHistory.Current?.State.ProtocolVersion >= ProtocolFeatures.Parking;
+
+    private async Task<ParkedFile> StoreAsync(ParkCopyRequest first, string shownName, Func<Task<ByteString>> readNext)
+    {
+        try
+        {
+            return await store.StoreAsync(first.State, new ReplicaId(first.Replica), readNext, clock.Date(TimeSpan.Zero));
+        }
+        catch (RpcException refusal) when (refusal.StatusCode == StatusCode.ResourceExhausted)
+        {
+            Log.CopyNotParked(node.Logger, shownName, refusal.Status.Detail);
+            throw;
+        }
+    }
 
     private void ThrowIfUnsupported()
     {

@@ -246,8 +246,10 @@ internal sealed class ModelReplica : IReplicaEffects
     private void LoadParked(ParkedLoad load) => Feed(core =>
     {
         var parked = GetLastCopies()[load.Owner];
+        var copy = parked.Withdrawal.Copy!;   // Only a copy is parked.
+        if (core.TryKeepOwnCopy(load, copy.Tail)) return;
         (Applied, _hasChanged, Loads) = ([.. parked.Applied], true, Loads + 1);
-        core.OnParkedLoaded(load, parked.Withdrawal.Copy!, ParkedAge);   // Only a copy is parked.
+        core.OnParkedLoaded(load, copy, ParkedAge);
     });
 
     private void LoadChunk(IncomingTransfer transfer, List<long> state) => Feed(core =>

@@ -13,6 +13,9 @@ public sealed class ReplicaSearchTests
     [Fact]
     public void Reads_of_a_cache_are_fresh_under_any_schedule() => SearchMany(isCache: true, brief: 100);
 
+    [Fact]
+    public void Parked_founder_of_a_generation_that_has_not_begun_replaces_no_newer_copy() => Search(new Random(1694292161), isCache: true);
+
     private static void SearchMany(bool isCache, int brief)
     {
         var seeds = new Random(TestSeedSource.Next());

@@ -63,6 +63,20 @@ public sealed class CacheStateTests
     }
 
     [Fact]
+    public async Task Slow_load_lengthens_no_life()
+    {
+        foreach (char key in "abcdef") _state.Apply(Set($"{key}", new(TimeSpan.FromSeconds(60), TimeSpan.Zero)));
+        using var snapshot = new MemoryStream();
+        await _state.Save(1)(snapshot);
+
+        _time.AutoAdvanceAmount = TimeSpan.FromSeconds(1);
+        var loaded = new CacheState(_time, null).Load(new MemoryStream(snapshot.ToArray()));
+        _time.AutoAdvanceAmount = TimeSpan.Zero;
+
+        Assert.Single("abcdef".Select(key => loaded.Find($"{key}", out _)!.Limit).Distinct());
+    }
+
+    [Fact]
     public void Value_that_lacks_a_part_leaves_the_old_one_and_no_parts()
     {
         _state.Apply(Set("a", Forever));

@@ -96,6 +96,20 @@ public class HybridCacheTests
     }
 
     [Fact]
+    public async Task Removal_by_an_instance_without_the_second_level_holds_for_those_that_have_one()
+    {
+        await using var farm = await StartAsync(hasSecondLevel: true);
+        int worker = await farm.AddWorkerAsync();
+        await farm.Cache(1).SetAsync(Key, "old");
+
+        farm.Database = "new";
+        await farm.Cache(worker).RemoveAsync(Key);
+        await farm.CatchUpAsync();
+
+        Assert.Equal(["new", "new", "new"], await farm.ReadAllAsync());
+    }
+
+    [Fact]
     public async Task Set_that_the_second_level_refuses_throws_and_leaves_no_old_value()
     {
         await using var farm = await StartAsync(hasSecondLevel: true);

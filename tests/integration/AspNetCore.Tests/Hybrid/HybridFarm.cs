@@ -61,6 +61,14 @@ internal sealed class HybridFarm : IAsyncDisposable
         return farm;
     }
 
+    /// <summary>Starts a further instance without a second level, and returns its number.</summary>
+    public async Task<int> AddWorkerAsync()
+    {
+        _instances.Add(new AppInstance(services => services.AddMembershipHybridCache(Name).Services.UseTestCluster(Cluster, 1)));
+        await Group(_instances.Count).Started;
+        return _instances.Count;
+    }
+
     public HybridCache Cache(int instance) => this[instance].Get<HybridCache>();
 
     public InstanceGroup Group(int instance) => this[instance].Get<MembershipHybridCache>().Group;

@@ -88,6 +88,6 @@ public sealed class ParkedFileTests : IDisposable
         return store.StoreAsync(
             "@cache/shop", Replica,
             () => Task.FromResult(rest.TryDequeue(out var next) ? next : throw new RpcException(Status.DefaultCancelled)),
-            () => new ParkedTime("boot", TimeSpan.FromSeconds(-1), _time.GetUtcNow()));
+            new ParkedTime("boot", TimeSpan.FromSeconds(-1), _time.GetUtcNow()));
     }
 }
