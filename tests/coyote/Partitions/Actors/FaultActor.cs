@@ -49,6 +49,7 @@ internal class FaultActor : ClusterActor
     private TimeSpan InjectFault()
     {
         if (Topology.HasWitness && RandomInteger(3) == 0) Choose<Action>(SplitNodesOnly, RejectNode)();
+        else if (Topology.HasCleanStops && RandomInteger(3) > 0) Reconnect();
         else Choose<Action>(SplitInTwo, SplitInTwo, SplitOneWay, SplitInThree, Reconnect, DegradeNetwork, RaceClock, FailHost, FailHost)();
         foreach (var node in Cluster.Hosts.Take(Topology.NodeCount)) Send(node, new Burst());
         if (RandomInteger(3) == 0) SetCarrier(RandomInteger(Topology.NodeCount), isPresent: RandomInteger(3) == 0);

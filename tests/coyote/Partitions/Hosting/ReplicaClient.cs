@@ -28,6 +28,9 @@ internal sealed class ReplicaClient(NodeActor host)
     private uint _lastSession = 1000;   // above those of the other clients
     private int _processCount;
     private int _earlierWrites;
+    private int _faultCount;
+    private int _readsUntilStop;
+    private bool _isSuspended;
     private bool _isHealed;
     private bool _isJoined;
     private Instant _tickAt;
@@ -92,9 +95,11 @@ internal sealed class ReplicaClient(NodeActor host)
         }
 
         if (replica is { Reader: { } reader, Core.IsListed: true } && _renewAt <= host.Now) RenewLease(daemon, reader);
+        var hasNews = replica.Inbox.Count > 0;
         while (Exchange(daemon, replica)) continue;
         if ((replica.Core.Phase, replica.Core.Followed.Epoch.Number) is var after && after != before)
             host.Log($"has replica {replica.Id.Value} {after.Phase} in epoch {after.Number} with {replica.Applied.Count} writes");
+        if (hasNews && !host.IsHealed && _readsUntilStop > 0 && --_readsUntilStop == 0) Suffer(daemon, "stops");
     }
 
     private static Member ToMember(GroupMember member) => new(member.Node.Value, member.Pid, member.Session);
@@ -122,14 +127,29 @@ internal sealed class ReplicaClient(NodeActor host)
 
     private void ChooseFault(NodeDriver daemon)
     {
-        var fault = host.Topology.HasCleanStops
-            ? host.Choose(null, "freezes", "disconnects", "kills", "stops", "stops", "stops", "suspends")
-            : host.Choose(null, null, null, null, null, "freezes", "freezes", "disconnects", "kills", "spoils");
-        if (fault is null) return;
+        _readsUntilStop = 0;
+        if (host.Topology.HasCleanStops && ++_faultCount % 2 == 0) JoinDeployment();
+        else if ((host.Topology.HasCleanStops
+            ? host.Choose(null, null, null, "freezes", "disconnects", "kills", "stops", "suspends", "suspends")
+            : host.Choose(null, null, null, null, null, "freezes", "freezes", "disconnects", "kills", "spoils")) is { } fault)
+            Suffer(daemon, fault);
+    }
+
+    /// <summary>All processes stop within a few messages, amid their writes. One that was suspended returns with its old copy.</summary>
+    private void JoinDeployment()
+    {
+        if (_isSuspended) (_isSuspended, _frozenUntil) = (false, host.Now + TimeSpan.FromMilliseconds(host.Choose(100, 300)));
+        else _readsUntilStop = host.Choose(1, 2, 3, 4);
+    }
+
+    private void Suffer(NodeDriver daemon, string fault)
+    {
         host.Log($"{fault} its replica");
         _replica?.IsFlaky = fault == "spoils";
         if (fault == "spoils") return;
         _frozenUntil = host.Now + TimeSpan.FromMilliseconds(host.Choose(0, 300, 1500, 4000));
+        _isSuspended = fault == "suspends" && host.Choose(true, true, false);
+        if (_isSuspended) _frozenUntil = Instant.Never;
         if (fault == "freezes") return;
         if (_self is { } self) daemon.Node.EndSession(host.Now, self.Session, daemon);
         Disconnect();
