@@ -57,7 +57,7 @@ internal sealed partial class SecondLevel(
         }
         catch (Exception failure) when (!cancellationToken.IsCancellationRequested)
         {
-            LogBypassed(logger, failure);
+            LogBypassed(logger, failure.Message);
             return null;
         }
     }
@@ -72,7 +72,7 @@ internal sealed partial class SecondLevel(
         }
         catch (Exception failure) when (!cancellationToken.IsCancellationRequested)
         {
-            LogBypassed(logger, failure);
+            LogBypassed(logger, failure.Message);
             return null;
         }
     }
@@ -86,7 +86,7 @@ internal sealed partial class SecondLevel(
         }
         catch (Exception failure)
         {
-            LogBypassed(logger, failure);
+            LogBypassed(logger, failure.Message);
         }
     }
 
@@ -147,15 +147,15 @@ internal sealed partial class SecondLevel(
         }
         catch (Exception failure)
         {
-            if (attempt == 0) LogNotEmptied(logger, failure);
+            if (attempt == 0) LogNotEmptied(logger, failure.Message);
             return false;
         }
     }
 
     [LoggerMessage(EventId = 8312, Level = LogLevel.Warning, Message =
-        "The second-level cache may hold removed entries. This instance does not use it until it has been able to invalidate them.")]
-    private static partial void LogNotEmptied(ILogger logger, Exception failure);
+        "The second-level cache may hold removed entries. This instance does not use it until it can invalidate them. {Cause}")]
+    private static partial void LogNotEmptied(ILogger logger, string cause);
 
-    [LoggerMessage(EventId = 8314, Level = LogLevel.Warning, Message = "The second-level cache has failed, and a read went on without it.")]
-    private static partial void LogBypassed(ILogger logger, Exception failure);
+    [LoggerMessage(EventId = 8314, Level = LogLevel.Warning, Message = "A read went on without the second-level cache. {Cause}")]
+    private static partial void LogBypassed(ILogger logger, string cause);
 }

@@ -96,6 +96,9 @@ public sealed record CopyObservation(
     IReadOnlyList<CopyConnection>? Connected = null,
     bool HasReplacedData = false)
 {
+    /// <summary>Begins the <see cref="Detail"/> for a while after an operator's rebuild has failed.</summary>
+    public const string RebuildFailed = "the rebuild has failed: ";
+
     /// <summary>The copy works, but <see cref="Detail"/> names something that an operator should repair.</summary>
     public bool NeedsAttention { get; init; }
 

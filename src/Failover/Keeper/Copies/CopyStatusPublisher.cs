@@ -10,10 +10,13 @@ internal sealed class CopyStatusPublisher(string name, RunContext run, Action no
     /// <summary>Every member processes each report, so lag and progress alone change it at most this often.</summary>
     private static readonly TimeSpan FigureInterval = TimeSpan.FromSeconds(2);
 
+    private static readonly TimeSpan RebuildErrorLifetime = TimeSpan.FromMinutes(1);
+
     private readonly Lock _gate = new();
     private KeeperEvent.CopyObserved _current = new(name, run.Record.StartNumber, new CopyObservation(CopyState.Idle));
     private KeeperEvent.CopyObserved? _published;
     private long _publishedAt;
+    private (string Text, long At)? _rebuildError;
 
     /// <summary>The status without its observation, which may not have been published yet.</summary>
     public KeeperEvent.CopyObserved Current
@@ -39,6 +42,13 @@ internal sealed class CopyStatusPublisher(string name, RunContext run, Action no
     /// <summary>The error of the last order, which is shown unless the observation has its own explanation.</summary>
     public string LastError { get; set; } = "";
 
+    /// <summary>No rebuild is repeated, and its copy may go on as before. So only this error shows that it has ended.</summary>
+    /// <param name="error">Null when a rebuild begins.</param>
+    public void SetRebuildError(string? error)
+    {
+        lock (_gate) _rebuildError = error is null ? null : (error, run.Time.GetTimestamp());
+    }
+
     public void OnAccepted(ulong order) => Update(status => status with { LastOrder = order, IsBusy = true });
 
     public void OnEnded(ulong order) => Update(status => status.LastOrder == order ? status with { IsBusy = false } : status);
@@ -54,6 +64,9 @@ internal sealed class CopyStatusPublisher(string name, RunContext run, Action no
         {
             var isWorking = observation.Activity is CopyState.Following or CopyState.Copying;
             var detail = observation.Detail.Length > 0 || isWorking ? observation.Detail : LastError;
+            if (_rebuildError is var (error, at) && run.Time.GetElapsedTime(at) < RebuildErrorLifetime
+                && observation.Activity != CopyState.Copying)
+                detail = CopyObservation.RebuildFailed + error;
             var next = _current with { Data = observation with { Detail = run.HideSecrets(detail) } };
             var isFigureDue = run.Time.GetElapsedTime(_publishedAt) >= FigureInterval;
             if (_published is { } last && (isFigureDue ? AreEqual(last, next) : AreEqual(WithoutFigures(last), WithoutFigures(next))))

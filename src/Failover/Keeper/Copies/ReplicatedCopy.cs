@@ -228,6 +228,7 @@ internal sealed class ReplicatedCopy : IResource, IRoleCopy, ISchedulesChecks, I
     private async Task CarryOutAsync(KeeperCommand.OrderCopy order, RoleRun? role, CancellationToken cancellationToken)
     {
         _status.Update(static status => status with { Verified = null });
+        if (order.Action == CopyAction.Rebuild) _status.SetRebuildError(null);
         try
         {
             if (order.Action is CopyAction.Promote or CopyAction.WaitFor or CopyAction.Verify or CopyAction.Prepare)
@@ -245,6 +246,7 @@ internal sealed class ReplicatedCopy : IResource, IRoleCopy, ISchedulesChecks, I
         {
             if (e.Message != _status.LastError) _run.Log(e.Message);
             _status.LastError = e.Message;
+            if (order.Action == CopyAction.Rebuild) _status.SetRebuildError(e.Message);
             if (role is { Opened.Task.IsCompleted: false }) role.Fail($"cannot be promoted: {e.Message}");
 
             // The daemon repeats an order as soon as it has ended. A primary must not pause for long, because commits may be waiting.

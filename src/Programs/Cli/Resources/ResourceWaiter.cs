@@ -143,15 +143,21 @@ internal sealed class ResourceWaiter(CommandContext context, MembershipClient da
     {
         if (timeout == TimeSpan.Zero) return change.Resource;
         var hasLeft = false;   // A copy that replicates when the order is given has yet to stop doing so.
+        var isErrorOld = HasFailed(change.Resource);
         var table = await WaitUntilSettledAsync(
             CreateTable(before, change, [change.Resource]), [change.Resource.Name], IsBack, cancellationToken);
         return ResourceTableReader.FindResource(table, change.Resource.Name);
 
         bool IsBack(ResourceStatus copy)
         {
+            if (HasFailed(copy) && !isErrorOld) throw CreateNotReachedError(copy, copy.Copy.Detail);
+            isErrorOld &= HasFailed(copy);
             var replicates = copy.Copy?.SyncState is CopySyncState.InSync or CopySyncState.Async;
             return (hasLeft |= !replicates) && replicates;
         }
+
+        static bool HasFailed(ResourceStatus copy) =>
+            copy.Copy?.Detail.StartsWith(KeeperContract.CopyObservation.RebuildFailed, StringComparison.Ordinal) == true;
     }
 
     private static ResourceTable CreateTable(ResourceTable before, ActOnResourceResponse change, List<ResourceStatus> changed) => new()
