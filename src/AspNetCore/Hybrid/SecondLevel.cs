@@ -9,7 +9,7 @@ using Microsoft.Extensions.Logging;
 namespace Membership.AspNetCore.Hybrid;
 
 /// <summary>Reads and writes the entries of the second level, in place of Microsoft's cache. Thread-safe.</summary>
-/// <remarks>The methods whose names begin with Try log a failure of the cache, so that a read can go on without it.</remarks>
+/// <remarks>The <c>Try</c> methods log a cache failure instead of throwing, so that reads continue without the cache.</remarks>
 /// <param name="services">Supplies the serializers.</param>
 internal sealed partial class SecondLevel(
     IDistributedCache cache, LocalIndex index, HybridCacheOptions options, IServiceProvider services, TimeProvider time, ILogger logger)

@@ -5,7 +5,7 @@ using Microsoft.Extensions.Caching.Hybrid;
 
 namespace Membership.AspNetCore.Hybrid;
 
-/// <summary>What precedes a value in the second level. The fields are encoded like those of a message between instances.</summary>
+/// <summary>The header of a value in the second level. It uses the encoding of messages between instances.</summary>
 /// <param name="Tokens">The result of <see cref="RemovalTokens.CaptureAsync"/>.</param>
 /// <param name="ExpiryTicks">By the wall clock of the writer. It limits the life of local copies.</param>
 internal sealed record SecondLevelEntry(string Key, string[] Tags, string[] Tokens, long ExpiryTicks)

@@ -15,7 +15,7 @@ internal sealed class ReplicaParking(ReplicaDriver driver, MembershipClient clie
 
     private TimeProvider Time => client.Options.TimeProvider;
 
-    /// <summary>Suspends the replica when its daemon stops for good, and reconnects it when a daemon runs again (P5).</summary>
+    /// <summary>Suspends the replica when its daemon announces its stop, and reconnects it when a daemon runs again (P5).</summary>
     public async Task FollowDaemonAsync(CancellationToken cancellationToken)
     {
         for (int failures = 0; ; failures++)

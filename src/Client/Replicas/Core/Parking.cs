@@ -1,6 +1,6 @@
 namespace Membership.Client.Replicas;
 
-/// <summary>What a replica knew and held when it stopped confirming for good (P1).</summary>
+/// <summary>The final state of a stopping replica, captured once it no longer confirms writes (P1).</summary>
 /// <param name="Responsive">The other replicas that were present and not late.</param>
 /// <param name="Copy">The tail, which precedes the snapshot in a parked copy. Null if the replica has nothing to park.</param>
 internal sealed record Withdrawal(ReplicaId Id, bool IsOnline, ReplicaId[] Responsive, ReplicaMessage.Offer? Copy)

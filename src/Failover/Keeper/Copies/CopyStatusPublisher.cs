@@ -42,7 +42,7 @@ internal sealed class CopyStatusPublisher(string name, RunContext run, Action no
     /// <summary>The error of the last order, which is shown unless the observation has its own explanation.</summary>
     public string LastError { get; set; } = "";
 
-    /// <summary>No rebuild is repeated, and its copy may go on as before. So only this error shows that it has ended.</summary>
+    /// <summary>Shows the error of a rebuild, which is not retried and may leave the copy replicating as before.</summary>
     /// <param name="error">Null when a rebuild begins.</param>
     public void SetRebuildError(string? error)
     {

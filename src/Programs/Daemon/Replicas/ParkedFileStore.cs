@@ -21,7 +21,7 @@ internal sealed class ParkedFileStore(string stateDirectory, Action<string> warn
     /// <summary>A larger backlog of the disk would delay the daemon's other writes.</summary>
     private const long FlushBytes = 4 << 20;
 
-    /// <summary>What a copy of more than <see cref="FlushBytes"/> must leave free.</summary>
+    /// <summary>The disk space that must stay free after a copy larger than <see cref="FlushBytes"/>.</summary>
     private const long FreeBytesMin = 256 << 20;
     private const string TemporarySuffix = ".new";
 
