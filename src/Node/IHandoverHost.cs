@@ -8,6 +8,9 @@ public enum HandoverEvent
     /// <summary>A resource cannot survive the daemon, so the restart stops all resources.</summary>
     StoppingBeforeRestart,
 
+    /// <summary>The restart waits until this node has fenced another.</summary>
+    FencingFirst,
+
     /// <summary>The keeper has its restart lease.</summary>
     ResourcesKeptRunning,
 
@@ -42,9 +45,6 @@ public interface IHandoverHost
     /// <summary>Lets the keeper run its resources without a daemon. Later renewals must be ignored.</summary>
     /// <param name="until">The end of the lease, or <see cref="Instant.Never"/>.</param>
     void WriteFinalLease(Instant until);
-
-    /// <summary>Leaves the next daemon no confirmations of absent nodes.</summary>
-    void DiscardConfirmations();
 
     /// <summary>Reports a step.</summary>
     void Report(HandoverEvent handoverEvent);

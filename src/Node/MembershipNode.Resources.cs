@@ -109,9 +109,9 @@ public sealed partial class MembershipNode
     public string? ResourceThatEndsWithDaemon => _resources.Failover.ResourceThatEndsWithDaemon;
 
     /// <summary>
-    /// Announces a daemon restart during which the resources keep running. Once <see cref="IsRestartAcknowledged"/> is true, extend their
-    /// lease by the given time, counted from before this call, then call <see cref="Leave"/>. Returns false if the other nodes would not
-    /// wait.
+    /// Announces a daemon restart during which the resources keep running. Once <see cref="RestartAcknowledgedUntil"/> has a value, extend
+    /// their lease by the given time, counted from before this call, but not beyond that value. Then call <see cref="Leave"/>. Returns
+    /// false if the other nodes would not wait.
     /// </summary>
     /// <param name="time">The time allowed for the next daemon to start, or null for no limit.</param>
     public bool KeepResources(Instant now, TimeSpan? time, INodeEffects effects)
@@ -122,8 +122,14 @@ public sealed partial class MembershipNode
         return isAnnounced;
     }
 
-    /// <summary>True once the other nodes know of the restart and will not start this node's resources.</summary>
-    public bool IsRestartAcknowledged => _resources.Failover.IsRestartAcknowledged;
+    /// <summary>
+    /// The time until which no other node starts this node's resources if it restarts now. Null until the restart is acknowledged, and
+    /// <see cref="Instant.Never"/> if the members wait for the announced time.
+    /// </summary>
+    public Instant? RestartAcknowledgedUntil =>
+        !_resources.Failover.IsRestartAcknowledged ? null
+        : _resources.Failover.DoesRestartNeedWitness ? _quorum.GrantKeptUntil
+        : Instant.Never;
 
     /// <inheritdoc cref="FailoverNode.IsAwaitingKeeper"/>
     public bool IsAwaitingKeeper => _resources.Failover.IsAwaitingKeeper;
@@ -190,24 +196,6 @@ public sealed partial class MembershipNode
         {
             if (run.CoveredAtNs is { } coveredAt)
                 OnKeeperEvent(now, new KeeperEvent.Suspended(run.Name, run.StartNumber, coveredAt), effects);
-        }
-    }
-
-    /// <summary>
-    /// Repeats the previous daemon's evidence about absent nodes, unless they may have acted since. Follows the inventory.
-    /// </summary>
-    /// <param name="confirmed">The last value of that daemon's <see cref="FailoverState.Confirmed"/>.</param>
-    /// <param name="isLeaseValid">That daemon's lease has not expired yet.</param>
-    public void RecallConfirmations(Instant now, IReadOnlyList<Absence> confirmed, bool isLeaseValid, INodeEffects effects)
-    {
-        // The peer of a pair acts only with proof that this node is off, so it is enough that the lease was valid at the start.
-        if (!isLeaseValid && !(_inherited != Inheritance.None && Quorum.IsTwoNode)) return;
-        foreach (var absence in confirmed)
-        {
-            Operation operation = absence.IsDeparture
-                ? new Operation.DepartureRecalled(absence.Node, absence.Id)
-                : new Operation.ConfirmAbsence(absence.Node, absence.Id, IsPermanent: false);
-            Operate(now, operation, effects);
         }
     }
 

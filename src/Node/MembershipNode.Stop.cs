@@ -13,11 +13,19 @@ public sealed partial class MembershipNode
 
     public NodeId Self => _resources.Failover.Self;
 
-    /// <summary>False once waiting for <see cref="IsRestartAcknowledged"/> would only use up the grace.</summary>
-    public bool CanRestartBeAcknowledged => Quorum.IsQuorate && !_resources.Failover.CouldRestartBeIgnored;
+    /// <inheritdoc cref="FailoverNode.DoesRestartNeedWitness"/>
+    public bool DoesRestartNeedWitness => _resources.Failover.DoesRestartNeedWitness;
 
-    /// <inheritdoc cref="FailoverNode.IsAnyDaemonRestarting"/>
-    public bool IsAnyDaemonRestarting => _resources.Failover.IsAnyDaemonRestarting;
+    /// <summary>True if a daemon has announced a restart that is not over yet.</summary>
+    public bool IsAnyDaemonRestarting => _resources.Failover.RestartingNodes.Count > 0;
+
+    /// <summary>Returns false once waiting for <see cref="RestartAcknowledgedUntil"/> would only use up the grace.</summary>
+    /// <remarks>The lease bridges the witness's decision about a new view.</remarks>
+    public bool CanRestartBeAcknowledged(Instant now) =>
+        (Quorum.IsQuorate || now < Replication.LeaseExpiresAt) && !_resources.Failover.CouldRestartBeIgnored;
+
+    /// <inheritdoc cref="FailoverNode.IsAboutToFence"/>
+    public bool IsAboutToFence(Instant now) => _resources.Failover.IsAboutToFence(now);
 
     /// <summary>Returns true if the view would keep its quorum after these members have left.</summary>
     public bool IsQuorateWithout(IReadOnlyCollection<NodeId> leaving) =>
@@ -89,11 +97,11 @@ public sealed partial class MembershipNode
     /// <inheritdoc cref="FailoverNode.AreOtherDeparturesDue"/>
     public bool AreOtherDeparturesDue => _resources.Failover.AreOtherDeparturesDue;
 
-    /// <inheritdoc cref="FailoverNode.BeginRestartWithinGrace"/>
+    /// <inheritdoc cref="FailoverNode.BeginRestartWithinGrace" path="/summary"/>
     public bool BeginRestartWithinGrace(Instant now, INodeEffects effects)
     {
         BeginInput(now, effects);
-        var hasBegun = _resources.Failover.BeginRestartWithinGrace();
+        var hasBegun = _resources.Failover.BeginRestartWithinGrace(canOthersTakeOver: IsQuorateWithout([Self]));
         EndInput();
         return hasBegun;
     }
@@ -101,4 +109,12 @@ public sealed partial class MembershipNode
     /// <inheritdoc cref="FailoverNode.IsPreparingRestart"/>
     /// <remarks>Without a lease the grace is running, so the restart waits no longer.</remarks>
     public bool IsPreparingRestart(Instant now) => _resources.Failover.IsPreparingRestart && now < Replication.LeaseExpiresAt;
+
+    private void Inherit(Instant now)
+    {
+        var (inherited, endedAt) = _predecessor.Inherit(now, _quorum.State.NeedsMajority);
+        if (inherited.HasBeenQuorate) _quorum.InheritQuorum();
+        _resources.Failover.Inherit(inherited, endedAt, _predecessor.IsLeaseValid);
+        _predecessor = default;
+    }
 }

@@ -88,7 +88,7 @@ public sealed partial class MembershipNode : IDisposable
     private readonly LockTableAdapter _locks;
     private readonly TableAdapter[] _tables;
     private readonly LayerEffectRouter _wiring;
-    private readonly Inheritance _inherited;
+    private Predecessor _predecessor;   // until the start
     private TimeSpan _shortStallThreshold;
     private TimeSpan _longStallThreshold;
     private Instant _lastInputAt;
@@ -114,9 +114,7 @@ public sealed partial class MembershipNode : IDisposable
             replication, start.Incarnation.ShortId, start.Resources, start.PersistedTables, start.DecisionRecorder);
         _resources.Failover.FileStatus = _quorum;
         SetGrace(start.Grace);
-        _inherited = start.Predecessor.Valid;
-        if (_inherited.HasFlag(Inheritance.Quorum)) _quorum.InheritQuorum();
-        _resources.Failover.Inherit(_inherited);
+        _predecessor = start.Predecessor;
         _locks = new LockTableAdapter(
             replication with { SnapshotChunkBytes = start.SnapshotChunkBytes, PendingOperationsMax = start.PendingLockOperationsMax },
             start.Incarnation.ShortId, _resources.Failover, start.Totem.MessageBytesMax, start.PersistedTables?.LockLongLeases);
@@ -209,6 +207,7 @@ public sealed partial class MembershipNode : IDisposable
     public void Start(Instant now, INodeEffects effects)
     {
         _lastInputAt = now;
+        Inherit(now);
         _wiring.BeginInput(now, effects);
         _links.Start(now, _wiring);
         _wiring.DrainPeerUpdates();
@@ -587,7 +586,11 @@ public sealed partial class MembershipNode : IDisposable
 
         // The state exchange of a new view may void confirmations, so they count only while the resource table is live.
         if (_resources.Replication.IsPrimary)
+        {
             _quorum.OnConfirmedDown(((IReplicatedTable)_resources.Failover).ConfirmedDown, _resources.Failover.PermanentlyDown, _wiring);
+            _quorum.OnRestartingNodes(_resources.Failover.RestartingNodes, _wiring);
+        }
+
         var position = _resources.Replication.Position;
         _wiring.DrainControlMessages();
         while (Checkpoints.Settle(_lastInputAt)) _wiring.DrainControlMessages();

@@ -60,6 +60,7 @@ internal sealed class ResourceTableAdapter : TableAdapter, IFailoverEffects
     public override void OnView(Instant now, View view, QuorumState quorum, Instant lastToken)
     {
         _members = view.Members;
+        if (!view.IsTransitional) Failover.OnRingView(view.Members.Select(static member => member.Node));
         base.OnView(now, view, quorum, lastToken);
     }
 

@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using Membership.Failover;
 using Membership.Links;
-using Membership.Quorum;
 
 namespace Membership.Node;
 
@@ -47,6 +46,9 @@ public sealed class ShutdownHandover(MembershipNode node, IHandoverHost host, Sh
     /// <summary>The timeout for a keeper that was restarted just before this daemon to reconnect.</summary>
     private static readonly TimeSpan KeeperTimeout = TimeSpan.FromSeconds(10);
 
+    /// <summary>The timeout for a fencing that this node is about to carry out.</summary>
+    private static readonly TimeSpan FencingTimeout = TimeSpan.FromSeconds(45);
+
     /// <summary>A wait for the other members' resources that ends within this time is not reported.</summary>
     private static readonly TimeSpan QuietVoteTime = TimeSpan.FromSeconds(1);
 
@@ -62,6 +64,7 @@ public sealed class ShutdownHandover(MembershipNode node, IHandoverHost host, Sh
     {
         Beginning,
         AwaitingView,
+        AwaitingFencing,
         AwaitingKeeper,
         Announcing,
         PreparingRestart,
@@ -77,8 +80,8 @@ public sealed class ShutdownHandover(MembershipNode node, IHandoverHost host, Sh
     /// <summary>True once the node may leave the ring.</summary>
     public bool IsComplete => _step == Step.Complete;
 
-    /// <summary>How long the resources keep running for the next daemon.</summary>
-    public TimeSpan RestartLease => kind == ShutdownKind.Restart ? CertainRestartLease : PossibleRestartLease;
+    /// <summary>How long the resources keep running for the next daemon, unless the witness keeps its grant for less.</summary>
+    private TimeSpan RestartLease => kind == ShutdownKind.Restart ? CertainRestartLease : PossibleRestartLease;
 
     /// <summary>Takes every step that is due. Call it soon after each input of the node, and at least once a second.</summary>
     public void Advance(Instant now, INodeEffects effects)
@@ -92,12 +95,12 @@ public sealed class ShutdownHandover(MembershipNode node, IHandoverHost host, Sh
         return _step switch
         {
             Step.Beginning => Begin(now, effects),
-            Step.AwaitingView when node is not { Quorum.IsQuorate: true, Resources.IsPrimary: false }
-                || elapsed >= AcknowledgementTimeout =>
-                Step.AwaitingKeeper,
+            Step.AwaitingView when node.Resources.IsPrimary || !node.CanRestartBeAcknowledged(now) || elapsed >= AcknowledgementTimeout =>
+                !_hasReleased && node.IsAboutToFence(now) ? Report(HandoverEvent.FencingFirst, Step.AwaitingFencing) : Step.AwaitingKeeper,
+            Step.AwaitingFencing when !node.IsAboutToFence(now) || elapsed >= FencingTimeout => Step.AwaitingKeeper,
             Step.AwaitingKeeper when !node.IsAwaitingKeeper || elapsed >= KeeperTimeout => Announce(now, effects),
-            Step.Announcing when node.IsRestartAcknowledged => ExtendLease(now, effects),
-            Step.Announcing when !node.CanRestartBeAcknowledged || elapsed >= AcknowledgementTimeout => GoOnWithoutLease(now, effects),
+            Step.Announcing when node.RestartAcknowledgedUntil is { } limit => ExtendLease(now, limit, effects),
+            Step.Announcing when !node.CanRestartBeAcknowledged(now) || elapsed >= AcknowledgementTimeout => GoOnWithoutLease(now, effects),
             Step.PreparingRestart when !node.IsPreparingRestart(now) => Step.Complete,
             Step.PreparingRestart when elapsed >= _release.Longest => Report(HandoverEvent.ResourcesNotReleased, Step.Complete),
             Step.Releasing when node.HasReleasedResources => Step.VotingQuietly,
@@ -149,11 +152,9 @@ public sealed class ShutdownHandover(MembershipNode node, IHandoverHost host, Sh
     }
 
     /// <summary>Follows the acknowledgement at once, because a view change could add members that do not know of the handover.</summary>
-    private Step ExtendLease(Instant now, INodeEffects effects)
+    private Step ExtendLease(Instant now, Instant limit, INodeEffects effects)
     {
-        // With a witness, a node that was confirmed down could be powered on and gain quorum before the next daemon starts.
-        if (node.Quorum.Conditions.HasFlag(QuorumConditions.Witness)) host.DiscardConfirmations();
-        host.WriteFinalLease(_finalLeaseEnd);
+        host.WriteFinalLease(limit < _finalLeaseEnd ? limit : _finalLeaseEnd);
         host.Report(_hasReleased ? HandoverEvent.HeldResourcesKeptRunning : HandoverEvent.ResourcesKeptRunning);
         return _hasReleased ? Depart(now, effects) : Step.Complete;
     }

@@ -12,6 +12,7 @@ public sealed partial class QuorumNode
 {
     // Confirmations that this node has proposed in the current view.
     private readonly HashSet<(NodeId Node, bool IsPermanent)> _proposedDownConfirmations = [];
+    private IReadOnlyCollection<NodeId> _restartingNodes = [];
 
     /// <summary>
     /// The nodes that can be quorate alone under the committed configuration, a pending one, or an earlier one that they may still use.
@@ -47,6 +48,13 @@ public sealed partial class QuorumNode
             if (isWaitedFor && !IsPresent(node) && _proposedDownConfirmations.Add((node, isPermanent)))
                 Propose(ProposalKind.ConfirmDown, 0, node, 0, isPermanent, effects);
         }
+    }
+
+    /// <summary>Reports the nodes whose announced restart is under way. They keep their votes until it is overdue.</summary>
+    public void OnRestartingNodes(IReadOnlyCollection<NodeId> nodes, IQuorumEffects effects)
+    {
+        (var before, _restartingNodes) = (_restartingNodes, nodes);
+        if (before.Count > 0 && !_isInTransitionalView && _changeRound is null) ProposeDownscale(effects);
     }
 
     private static IEnumerable<NodeId> NodesQuorateAloneUnder(QuorumOptions options) =>

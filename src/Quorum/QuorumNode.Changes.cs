@@ -521,7 +521,7 @@ public sealed partial class QuorumNode
         if (!ActiveOptions.AllowDownscale || !_isPrimary || _nodesLeftCleanly.Count == 0) return;
         foreach (var node in AbsentVoters())
         {
-            if (_nodesLeftCleanly.Contains(node) && _downscaleProposedNodes.Add(node))
+            if (_nodesLeftCleanly.Contains(node) && !_restartingNodes.Contains(node) && _downscaleProposedNodes.Add(node))
                 Propose(ProposalKind.Downscale, 0, node, 0, false, effects);
         }
     }
@@ -549,10 +549,11 @@ public sealed partial class QuorumNode
     /// Handles the end of a last-man-standing window without further failures. The member with the lowest id proposes to exclude the absent
     /// voters.
     /// </summary>
-    private void ProposeExcludeAbsent(IQuorumEffects effects)
+    private void ProposeExcludeAbsent(Instant now, IQuorumEffects effects)
     {
         _excludeAbsentAt = Instant.Never;
         if (_isSynchronizing || _isInTransitionalView || !_isPrimary || _presentNodes[0].Node != _self) return;
-        Propose(ProposalKind.ExcludeAbsent, 0, default, 0, false, effects);
+        if (AbsentVoters().Any(_restartingNodes.Contains)) UpdateLastManStandingTimer(now);
+        else Propose(ProposalKind.ExcludeAbsent, 0, default, 0, false, effects);
     }
 }

@@ -39,6 +39,7 @@ public sealed partial class QuorumNode
     {
         (_confirmedRing, _confirmedSince) = (ring, since);
         if (_lease is not null) RenewLease(_lease);
+        if (_lease?.View.Id.Ring == ring) _lastPrimaryAt = since;
     }
 
     /// <summary>Records, when a regular view ends, whether all its members move to the next view together.</summary>

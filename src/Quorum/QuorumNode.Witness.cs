@@ -33,6 +33,10 @@ public sealed partial class QuorumNode
     private Instant _grantExpiresAt = Instant.Never;
     private Instant _grantWithdrawalDeadline = Instant.Never;
     private Instant _lastWitnessPromiseOutsideView;
+    private Instant? _lastPrimaryAt;   // the latest time at which all members were still in this daemon's last primary view
+
+    /// <summary>The time until which the witness gives its votes to no other node, even if this daemon ends; null if it may.</summary>
+    public Instant? GrantKeptUntil { get; private set; }
 
     /// <summary>
     /// The time at which this partition loses the witness's votes, as far as this node knows. <see cref="Instant.Never"/> if the partition
@@ -56,6 +60,7 @@ public sealed partial class QuorumNode
         if (_view is null || (ActiveOptions.Witness == WitnessAlgorithm.None && response is not null)) return;
         var isGranted = response is { IsGranted: true } && response.Ring == _view.Id.Ring && now < response.ExpiresAt;
         _grantExpiresAt = isGranted ? response!.ExpiresAt : Min(_grantExpiresAt, now);   // isGranted implies a response
+        GrantKeptUntil = isGranted ? _grantExpiresAt + response!.KeptAfterExpiry : null;
         var isNewHistory = isGranted && _announcedGrant.Own is { } own && own != IdentifyGrant(response!, own.Number);
         if (isGranted == _hasAnnouncedGrant && !isNewHistory) return;
         _hasAnnouncedGrant = isGranted;
@@ -65,7 +70,7 @@ public sealed partial class QuorumNode
             _announcedGrant = (IdentifyGrant(response!, response!.Epoch), IdentifyGrant(response, response.LastGrantWithoutNode));
             _lastWitnessPromiseOutsideView = now + -response.LastPromiseOutsideRingAge;
             var elsewhere = BeginMessage(QuorumMessageKind.LastGrantElsewhere);
-            elsewhere.WriteUInt32(response.LastGrantWithoutNode is { } number ? (uint)Math.Min(number, UnknownGrant) : UnknownGrant);
+            elsewhere.WriteUInt32(FindLastGrantElsewhere(now, response));
             effects.Submit(elsewhere.ToArray());
         }
 
@@ -96,12 +101,22 @@ public sealed partial class QuorumNode
         effects.Submit(writer.ToArray());
     }
 
+    /// <summary>
+    /// With its first grant, a witness cannot tell whether it has lost the record of earlier ones. But those would precede its start. If it
+    /// has been running since this node's last primary view, this node has missed none.
+    /// </summary>
+    private uint FindLastGrantElsewhere(Instant now, WitnessResponse grant) =>
+        grant.LastGrantWithoutNode is { } number ? (uint)Math.Min(number, UnknownGrant)
+        : _lastPrimaryAt is { } at && grant.LastPromiseOutsideRingAge > AddDriftMargin(now - at) ? 0
+        : UnknownGrant;
+
     private static WitnessGrantId? IdentifyGrant(WitnessResponse response, ulong? number) =>
         number < UnknownGrant ? new WitnessGrantId(response.HistoryId, (uint)number) : null;
 
     private void ResetWitnessState()
     {
         _grantHolders.Clear();
+        GrantKeptUntil = null;
         _hasAnnouncedGrant = _dependsOnWitness = false;
         (_grantWithdrawalDeadline, _announcedGrant, _lastWitnessPromiseOutsideView) = (Instant.Never, default, default);
         (_grantNumber, _minimumEra, _lastGrantWithoutMembers, _witnessVotingNumber) = (0, 0, UnknownGrant, 0);

@@ -140,7 +140,7 @@ public sealed partial class QuorumNode
             effects.ReformRing();
         }
 
-        if (now >= _excludeAbsentAt) ProposeExcludeAbsent(effects);
+        if (now >= _excludeAbsentAt) ProposeExcludeAbsent(now, effects);
         if (now >= _earlierLeasesExpireAt) ClearEarlierLeases(effects);
         if (now < _waitForAllEndsAt) return;
         (_waitForAllEndsAt, _hasWaitForAllTimedOut) = (Instant.Never, true);
@@ -371,6 +371,7 @@ public sealed partial class QuorumNode
         RefusedMembers = isSynchronizing ? [] : [.. _presentNodes.Where(static node => node.BlocksQuorum).Select(static node => node.Node)],
         NodesBlockingUpgrade = isSynchronizing ? [] : FindNodesBlockingUpgrade(view),
         NodesQuorateAlone = NodesQuorateAlone,
+        NeedsMajority = ActiveOptions is { Mode: QuorumMode.Majority, AllowDownscale: false } && NodesQuorateAlone.Length == 0,
         PossiblyActiveAbsentNodes = decision.IsQuorate ? Record.UnaccountedNodes : [],
         NodesThatAnnouncedLeave = _nodesLeftCleanly.Count == 0 ? [] : _nodesLeftCleanly.ToArray(),
     };

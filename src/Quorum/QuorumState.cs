@@ -162,10 +162,13 @@ public sealed record QuorumState(
         return IsQuorate && remaining < Needed;
     }
 
-    /// <summary>Returns true if all votes except those of the given nodes make a quorum.</summary>
-    public bool IsQuorumWithout(IReadOnlyCollection<NodeId> nodes)
+    /// <summary>True if neither the mode nor an earlier configuration lets a partition be quorate with less than half of all votes.</summary>
+    public bool NeedsMajority { get; init; }
+
+    /// <summary>Returns true if all votes except those of the given nodes, and any further ones, make a quorum.</summary>
+    public bool IsQuorumWithout(IReadOnlyCollection<NodeId> nodes, ulong furtherVotes = 0)
     {
-        var excluded = 0UL;
+        var excluded = furtherVotes;
         foreach (var member in Members)
         {
             if (nodes.Contains(member.Node)) excluded += member.Votes;
@@ -219,6 +222,11 @@ public sealed record WitnessResponse(RingId Ring, bool IsGranted, ulong Epoch, s
 
     /// <summary>For a grant, the time since the witness's last promise to a node outside the ring; zero if it did not say.</summary>
     public TimeSpan LastPromiseOutsideRingAge { get; init; }
+
+    /// <summary>
+    /// For a grant that the witness keeps for this node's next daemon, how long after <see cref="ExpiresAt"/> no other node gets the votes.
+    /// </summary>
+    public TimeSpan? KeptAfterExpiry { get; init; }
 }
 
 /// <summary>The witness's answer to a request for a promise.</summary>

@@ -13,7 +13,7 @@ internal sealed class RollbackCheck(ulong recordedGrant)
 
     public void OnReport(WitnessNodeReport report, ulong highestKnownGrant)
     {
-        if (HasPassed || highestKnownGrant > recordedGrant) return;
+        if (HasPassed || highestKnownGrant > recordedGrant || report.KeepsGrant) return;   // a new daemon knows no number
         _confirmingVotes[report.Node] = report.Members.FirstOrDefault(member => member.Node == report.Node).Votes;
         HasPassed = _confirmingVotes.Values.Sum(static votes => (decimal)votes) >= report.TotalVotes;
     }

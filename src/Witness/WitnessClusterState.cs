@@ -56,6 +56,9 @@ public sealed record WitnessSessionResponse(
 
     /// <summary>For a grant, the time since the last promise to a node outside the ring.</summary>
     public TimeSpan LastPromiseOutsideRingAge { get; init; }
+
+    /// <summary>For a grant, true if it is kept as <see cref="WitnessNodeReport.KeepsGrant"/> has asked.</summary>
+    public bool IsKept { get; init; }
 }
 
 /// <summary>The state that the witness must persist before it sends its responses.</summary>
@@ -357,6 +360,7 @@ public sealed class WitnessClusterState
                 VotingNumber = _votingNumber,
                 LastGrantWithoutNode = _lastGrantWithoutNode.TryGetValue(node, out var lastGrantElsewhere) ? lastGrantElsewhere : null,
                 HistoryId = _historyId,
+                IsKept = verdict is VoteDecision.Granted && IsKept(report),
                 PromiseVotingNumber = promise,
                 LastPromiseOutsideRingAge = verdict is VoteDecision.Granted ? now - _promises.LastPromiseOutsideView : default,
             }); // a grant implies that _holder is set
@@ -393,8 +397,11 @@ public sealed class WitnessClusterState
         }
 
         _outstandingGrants.RemoveAll(response => response.Node == node && response.Ring == report.Ring);
-        _outstandingGrants.Add(new OutstandingGrant(node, report.Ring, [.. report.Members.Select(member => member.Identity)], until));
+        _outstandingGrants.Add(
+            new OutstandingGrant(node, report.Ring, [.. report.Members.Select(member => member.Identity)], until) { IsKept = IsKept(report) });
     }
+
+    private static bool IsKept(WitnessNodeReport report) => report is { KeepsGrant: true, Members.Count: 1 };
 
     /// <summary>
     /// Records the configuration number in a report. The whole ring then counts as knowing it, even if the reporting node goes silent,
@@ -413,7 +420,7 @@ public sealed class WitnessClusterState
 
     /// <summary>
     /// Shortens a node's outstanding grants after it has moved to another ring or released them. The node itself has stopped relying on
-    /// them, and the other members stop within the failure detection time.
+    /// them, unless it keeps one across a restart, and the other members stop within the failure detection time.
     /// </summary>
     private void ShortenGrantsAfterLeave(Instant now, NodeId node, WitnessNodeReport? report)
     {
@@ -422,6 +429,7 @@ public sealed class WitnessClusterState
         {
             var response = _outstandingGrants[i];
             if (response.Node != node || (report is not null && response.Ring == report.Ring)) continue;
+            if (response.Members.Count == 1 && report is { KeepsGrant: true }) continue;
             var until = response.Members.Count == 1 ? now : now + ClockDrift.AddMargin(GetLongestDetectionTime(now));
             if (until < response.Until) _outstandingGrants[i] = response with { Until = until };
         }

@@ -71,6 +71,9 @@ public sealed record WitnessNodeReport(
 
     /// <summary>The node's rank. A node states none if a tie-breaker is configured.</summary>
     public NodeRank Rank { get; init; }
+
+    /// <summary>True if the node's resources rely on the grant that it has had alone, also after the daemon that got it has ended.</summary>
+    public bool KeepsGrant { get; init; }
 }
 
 /// <summary>The witness's latest grant of its votes to a ring.</summary>
@@ -85,7 +88,14 @@ public sealed record WitnessVoteGrant(RingId Ring, IReadOnlyList<ViewMember> Mem
 /// <param name="Ring">The ring that the grant is for.</param>
 /// <param name="Members">The ring's members; empty if they are unknown.</param>
 /// <param name="Until">The time after which no member of the ring relies on the grant.</param>
-public sealed record OutstandingGrant(NodeId Node, RingId Ring, IReadOnlyList<ViewMember> Members, Instant Until);
+public sealed record OutstandingGrant(NodeId Node, RingId Ring, IReadOnlyList<ViewMember> Members, Instant Until)
+{
+    /// <summary>
+    /// The grant is kept for a restart of its only member's daemon. A larger ring has to wait even if it contains that daemon, because a
+    /// restarted witness would know only the larger ring, and could give the votes to another part of it.
+    /// </summary>
+    public bool IsKept { get; init; }
+}
 
 /// <summary>The complete input of a witness decision.</summary>
 public sealed record WitnessDecisionInput

@@ -139,7 +139,8 @@ public static class WitnessVoteRule
         var holders = new SortedSet<NodeId>();
         foreach (var grant in snapshot.OutstandingGrants)
         {
-            if (grant.Until <= now || grant.Ring == best.Ring || grant.Members.Any(best.Contains)) continue;
+            if (grant.Until <= now || grant.Ring == best.Ring || best.IsSameNodeAlone(grant.Members)) continue;
+            if (!grant.IsKept && grant.Members.Any(best.Contains)) continue;
             if (grant.Until > until) until = grant.Until;
             foreach (var member in grant.Members) holders.Add(member.Node);
         }
@@ -258,7 +259,8 @@ public static class WitnessVoteRule
             RankWeight = reports.Sum(static report => report.Rank.GetWeight());
             HeuristicsScore = reports.Sum(
                 report => report.Heuristics switch { HeuristicsResult.Passed => 1, HeuristicsResult.Failed => -1, _ => 0 });
-            ContinuesLastGrant = snapshot.LatestGrant is { } holder && holder.Members.Any(Contains);
+            ContinuesLastGrant = snapshot.LatestGrant is { } holder
+                && (holder.Members.Any(Contains) || (newest.KeepsGrant && IsSameNodeAlone(holder.Members)));
             PrimaryEpoch = reports.Max(report => report.PrimaryEpoch);
             WasQuorate = reports.Any(report => report.WasQuorate);
             ConnectedNodeCount = reports.Length;
@@ -282,7 +284,7 @@ public static class WitnessVoteRule
 
         public int HeuristicsScore { get; }
 
-        /// <summary>True if a member, in the same incarnation, was in the view that last had the votes.</summary>
+        /// <summary>True if a member was in the view that last had the votes, or has kept that grant across a restart.</summary>
         public bool ContinuesLastGrant { get; }
 
         public ulong PrimaryEpoch { get; }
@@ -300,6 +302,9 @@ public static class WitnessVoteRule
 
         /// <summary>Returns true if the node is a member, in any incarnation.</summary>
         public bool Contains(NodeId node) => Members.Any(member => member.Node == node);
+
+        /// <summary>Returns true if this ring and another consist of the same single node, in any incarnations.</summary>
+        public bool IsSameNodeAlone(IReadOnlyList<ViewMember> others) => Members.Count == 1 && others is [var only] && Contains(only.Node);
 
         /// <summary>Returns the index of the first listed node that is a member, or the list's length if none is.</summary>
         public int FindFirstMemberIndex(IReadOnlyList<NodeId> nodes)

@@ -12,7 +12,7 @@ namespace Membership.KeeperContract;
 /// Offset 16: the kernel's 16-byte boot ID, because the clock restarts at each boot.
 /// Offset 32: the previous deadline, an int64.
 /// Offset 40: non-zero while the previous deadline still applies, because the writer has not yet verified that the renewal was in time.
-/// Offset 48: a byte of flags that the daemon passes on to its successor. Daemons that do not know it set it to zero when they start.
+/// Offset 48: flags that only a daemon of release 0.3.0 writes.
 /// Offset 56: one more than the nanoseconds for which the host had been suspended when the deadline was written, or 0 if that is unknown.
 /// One process writes the page, and any process may read it.
 /// </remarks>
@@ -30,7 +30,6 @@ public sealed unsafe class LeasePage : IDisposable
     private const int BootIdOffset = 16;
     private const int PreviousDeadlineOffset = 32;
     private const int UnverifiedFlagOffset = 40;
-    private const int SuccessorFlagsOffset = 48;
     private const int SleptOffset = 56;
     private const int UsedBytes = 64;
     private const string BootIdFile = "/proc/sys/kernel/random/boot_id";
@@ -74,13 +73,6 @@ public sealed unsafe class LeasePage : IDisposable
     /// that it missed an expiry.
     /// </summary>
     public long ExpiryCount => Volatile.Read(ref *(long*)(_page + ExpiryCountOffset));
-
-    /// <summary>The flags for the next daemon, which count only while the lease is valid. The keeper ignores them.</summary>
-    public byte SuccessorFlags
-    {
-        get => Volatile.Read(ref *(_page + SuccessorFlagsOffset));
-        set => Volatile.Write(ref *(_page + SuccessorFlagsOffset), value);
-    }
 
     /// <summary>Returns the lease deadline on the <see cref="MonotonicNowNs"/> clock. A suspension of the host brings it forward.</summary>
     public long ReadDeadline()

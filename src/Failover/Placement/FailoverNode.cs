@@ -25,6 +25,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
     private readonly FencingReporter _fencingReporter;
     private readonly FencingCoordinator _fencing;
     private readonly ShutdownCoordinator _shutdown;
+    private readonly ConfirmationMemory _confirmations;
     private readonly VoteHandover _vote;
     private readonly RankTracker _rank;
     private readonly StateDiskHealth _disk;
@@ -61,6 +62,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
         _fencingRequests = new(_context, static requests => new Operation.FencingRequests(requests));
         _copies = new CopyCoordinator(_context, _keeper);
         _shutdown = new ShutdownCoordinator(_context, _keeper, _prober);
+        _confirmations = new ConfirmationMemory(_context);
         _rank = new RankTracker(_context, _keeper);
         _vote = new VoteHandover(_context);
         _disk = new StateDiskHealth(_context);
@@ -115,8 +117,12 @@ public sealed class FailoverNode : IInlineReplicatedTable
     /// <summary>True if absent nodes could take over without knowing of a restart, so that none can be acknowledged.</summary>
     public bool CouldRestartBeIgnored => _context.IsLive && Table.CouldRestartBeIgnored;
 
-    /// <summary>True if a daemon has announced a restart that is not over yet.</summary>
-    public bool IsAnyDaemonRestarting => Table.RestartLeases.Keys.Any(Table.State.Nodes.IsRestarting);
+    /// <summary>True if <see cref="IsRestartAcknowledged"/> holds only for as long as the witness keeps this node's grant.</summary>
+    public bool DoesRestartNeedWitness => _context.IsLive && Table.DoesRestartNeedWitness;
+
+    /// <summary>The nodes whose daemon has announced a restart that is not over yet.</summary>
+    public IReadOnlyCollection<NodeId> RestartingNodes =>
+        Table.RestartLeases.Count == 0 ? Array.Empty<NodeId>() : [.. Table.RestartLeases.Keys.Where(Table.State.Nodes.IsRestarting)];
 
     /// <summary>True while stops that <see cref="BeginRestartWithinGrace"/> began are in progress.</summary>
     public bool IsPreparingRestart => _keeper.AcceptsCommands && _shutdown.LeftToGrace?.IsSupersetOf(_keeper.Entries.Keys) == false;
@@ -143,11 +149,24 @@ public sealed class FailoverNode : IInlineReplicatedTable
         Min(Min(_reminders.Next, _rideThrough.NextDeadline), Min(Min(_fencing.NextDeadline, _vote.NextDeadline), _nextRetry));
 
     /// <summary>Takes over what still holds of the previous daemon's knowledge. Call it before the first view.</summary>
-    public void Inherit(Inheritance inherited)
+    /// <param name="inherited">That knowledge.</param>
+    /// <param name="endedAt">When that daemon last acted.</param>
+    /// <param name="isLeaseValid">The keeper still has that daemon's lease.</param>
+    public void Inherit(Inheritance inherited, Instant endedAt, bool isLeaseValid)
     {
-        _shutdown.HasBeenQuorate = inherited.HasFlag(Inheritance.Quorum);
-        if (inherited.HasFlag(Inheritance.CurrentRecords)) Table.State.Catalog.CopyTable.AssumeCurrent();
+        _shutdown.Inherit(inherited.HasBeenQuorate, isLeaseValid);
+        if (inherited.AreRecordsCurrent) Table.State.Catalog.CopyTable.AssumeCurrent();
+        _confirmations.Inherit(inherited.Confirmed);
+        _rideThrough.Views.Inherit(inherited.Views);
+        _fencing.Inherit(inherited.Fencing, endedAt);
+        _context.HasChanged = true;
     }
+
+    /// <summary>Reports the members of a regular view, quorate or not.</summary>
+    public void OnRingView(IEnumerable<NodeId> members) => _confirmations.OnRingView(members);
+
+    /// <summary>Returns true if a restart now would interrupt this node's fencing of another, or make it miss its turn in a pair.</summary>
+    public bool IsAboutToFence(Instant now) => _context.IsLive && _fencing.IsAboutToFence(now);
 
     /// <summary>Supplies the resources from this node's reloaded configuration file.</summary>
     public void OnConfigurationRead(IReadOnlyList<ResourceSpec> resources, IFailoverEffects effects)
@@ -194,6 +213,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
     public void OnKeeper(IReadOnlyList<HeldResource> held, IFailoverEffects effects)
     {
         _keeper.OnInventory(held, _troubles, effects);
+        _rideThrough.Views.OnInventory();
         _prober.OnInventory(held);
     }
 
@@ -366,9 +386,11 @@ public sealed class FailoverNode : IInlineReplicatedTable
 
     /// <summary>
     /// Prepares a restart that the members have not acknowledged: stops in order what a crash would kill, and leaves the rest to the grace.
-    /// Returns false, and does nothing, if the grace would save no service.
+    /// Returns false, and does nothing, if releasing the resources does less harm.
     /// </summary>
-    public bool BeginRestartWithinGrace() => !_disk.IsFull && !_disk.IsHung && _shutdown.BeginRestartWithinGrace();
+    /// <param name="canOthersTakeOver">The other members keep their quorum without this node.</param>
+    public bool BeginRestartWithinGrace(bool canOthersTakeOver) =>
+        !_disk.IsFull && !_disk.IsHung && _shutdown.BeginRestartWithinGrace(canOthersTakeOver);
 
     /// <summary>
     /// Announces that the next daemon takes over the keeper's resources. Once <see cref="IsRestartAcknowledged"/> is true, the keeper may
@@ -425,6 +447,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
         Operation.ConfigurationRead => new Operation.ConfigurationRead(ReportDigest()).ToBytes(),
         Operation.KeeperInventory => _keeper.CreateInventory().ToBytes(),
         Operation.TermsChanged => new Operation.TermsChanged([]).ToBytes(),
+        { } recalled when _confirmations.Withdraw(recalled) => new Operation.TermsChanged([]).ToBytes(),
         _ => operation.ToArray(),
     };
 
@@ -448,6 +471,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
         if (decoded is Operation.AttributeReport attributes) _attributes.OnApplied(attributes.Attributes);
         if (decoded is Operation.FencingRequests fencing) _fencingRequests.OnApplied(fencing.Requests);
         _shutdown.OnOwnOperation(decoded);
+        _confirmations.OnOwnOperation(decoded);
         _rideThrough.OnOwnOperation(decoded);
         if (!_context.IsSuspended) _keeper.OnOwnOperation(decoded);
     }
@@ -455,7 +479,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
     void IReplicatedTable.BeginView(LogPosition position, IReadOnlyList<TableMember> members, bool earlierLeasesExpired)
     {
         ReportingMember[] reports = [.. members.OrderBy(static member => member.Node).Select(member => ReadReport(member, members))];
-        _rideThrough.BeforeView(reports);
+        _rideThrough.BeforeView(position.Era, reports);
         Table.BeginView(position, reports, earlierLeasesExpired, _context.ProtocolVersion);
         MoveTo(position);
         (_context.IsLive, _context.IsSuspended, _reportedStored) = (true, false, default);
@@ -471,6 +495,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
         _deadlines.OnView();
         _prober.OnView();
         _shutdown.OnView();
+        _confirmations.OnView();
         _vote.OnView();
     }
 
@@ -520,6 +545,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
             Records = Table.RememberRecords(_context.Self),
             Commands = Table.State.History.ListMergeable(),
             Extensions = Table.GetLeaseExtensions(_context.Self),
+            LastView = _rideThrough.Views.LastView,
         }.Write(writer);
 
     void IInlineReplicatedTable.Write(StateWriter writer) => Table.Write(writer);
@@ -547,7 +573,9 @@ public sealed class FailoverNode : IInlineReplicatedTable
         _context.HasChanged = false;
         List<InstanceView> instances = [.. Table.GetInstances(_context.Self)];
         var isKeeperReady = _context.IsLive && _keeper.State == KeeperState.Answering && _keeper.IsKnown;
-        if (isKeeperReady) _shutdown.TakeOverKeeper(effects);
+        if (isKeeperReady) _shutdown.TakeOverKeeper(hasLease: _rideThrough.LeaseEnd != default, effects);
+        if (_context.CanDecide && _keeper.IsKnown) _confirmations.Recall(effects);
+        _shutdown.Settle();
         _vote.Settle(now, effects);
         if (_vote.MayRelease && !_shutdown.IsLeaving) _shutdown.BeginLeaving(effects);
         if (_shutdown.LeftToGrace is { } kept) _reconciler.StopAllBut(kept, effects);
@@ -584,16 +612,22 @@ public sealed class FailoverNode : IInlineReplicatedTable
             ViewEndedAt = State.IsPrimary ? now : State.ViewEndedAt,
             Rank = _context.Rank,
             IsDeparting = _context.IsDeparting,
-            Inheritance = _shutdown.Inheritance,
+            KeepsWitnessGrant = _shutdown.KeepsWitnessGrant,
             FencingTurns = _fencing.Turns.ToDictionary(),
         };
         _applied.Clear();
         if (!_context.CanDecide) State = State with { FencingRequests = [] };
-
-        // If both nodes of a pair stop together, their next daemons must not each recall the other's departure.
-        if (_context.IsDeparting) State = State with { Confirmed = [.. State.Confirmed.Where(static absence => !absence.IsDeparture)] };
+        if (_context.IsLive) _confirmations.Update(State.Confirmed);
+        State = State with { Inheritance = CollectInheritance() };
         effects.ResourcesChanged(State);
     }
+
+    private Inheritance CollectInheritance() => _shutdown.Remember() with
+    {
+        Confirmed = _confirmations.Remember(),
+        Views = _rideThrough.Views.Remember(),
+        Fencing = _fencing.Remember(),
+    };
 
     /// <summary>Returns the keeper's missing prerequisites, and the resources whose probe fails for another reason.</summary>
     private NotReadyResource[] ListNotReady() =>

@@ -215,8 +215,11 @@ public sealed record FailoverState(
     /// <summary>This node has begun its departure, so it must not ask the witness for its votes in a new view.</summary>
     public bool IsDeparting { get; init; }
 
-    /// <summary>What the next daemon on this host may take over while this one's lease is valid.</summary>
-    public Inheritance Inheritance { get; init; }
+    /// <summary>What this daemon passes on to the next one on its host.</summary>
+    public Inheritance Inheritance { get; init; } = Inheritance.None;
+
+    /// <summary>The witness must keep this node's grant, because the keeper has, or is about to get, a lease that outlasts a daemon.</summary>
+    public bool KeepsWitnessGrant { get; init; }
 
     /// <summary>This node's rank in a tie, from its own knowledge.</summary>
     public NodeRank Rank { get; init; }

@@ -99,6 +99,9 @@ internal sealed record MemberReport(KeeperState Keeper, bool IsLeaving, ulong Di
     /// <summary>The member's restart lease and timed grants, according to its own table.</summary>
     public LeaseExtensions Extensions { get; init; } = LeaseExtensions.None;
 
+    /// <summary>The last primary view of the member's host, if its daemon has been in one or has inherited that.</summary>
+    public Attendance LastView { get; init; }
+
     public void Write(StateWriter writer)
     {
         writer.WriteByte((byte)Keeper);
@@ -138,6 +141,7 @@ internal sealed record MemberReport(KeeperState Keeper, bool IsLeaving, ulong Di
         FencingRequest.WriteAll(writer, FencingRequests);
         RecordedCommand.WriteAll(writer, Commands);
         Extensions.Write(writer);
+        if (writer.ProtocolVersion >= ProtocolFeatures.InheritedViews) LastView.Write(writer);
     }
 
     public static MemberReport Read(NodeId node, ref StateReader reader)
@@ -162,6 +166,7 @@ internal sealed record MemberReport(KeeperState Keeper, bool IsLeaving, ulong Di
             FencingRequests = FencingRequest.ReadAll(ref reader),
             Commands = RecordedCommand.ReadAll(ref reader),
             Extensions = LeaseExtensions.Read(ref reader),
+            LastView = reader.ProtocolVersion >= ProtocolFeatures.InheritedViews ? Attendance.Read(ref reader) : default,
         };
     }
 

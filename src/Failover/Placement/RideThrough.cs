@@ -20,6 +20,7 @@ public sealed class RideThrough
         _context = context;
         _policies = new LeaseExpiryCoordinator(context, keeper);
         _suspensions = new SuspensionCoordinator(context, keeper);
+        Views = new ViewHistory(context, keeper);
         _graces = new GraceTimers(context);
         _resourceGraces = new ResourceGraceTimers(context);
         _reliability = new LeaseReliability(context);
@@ -27,6 +28,8 @@ public sealed class RideThrough
 
     /// <summary>The value of <c>timing.grace</c> that is in effect.</summary>
     public TimeSpan Grace => _context.Grace;
+
+    internal ViewHistory Views { get; }
 
     internal Instant NextDeadline =>
         FailoverNode.Min(FailoverNode.Min(_graces.NextDeadline, _resourceGraces.NextDeadline), _reliability.NextDeadline);
@@ -57,9 +60,10 @@ public sealed class RideThrough
     internal void OnSuspended(KeeperEvent.Suspended suspended) =>
         _suspensions.OnSuspended(suspended.Name, suspended.StartNumber, new Instant(suspended.CoveredAtNs));
 
-    internal void BeforeView(IReadOnlyList<ReportingMember> members)
+    internal void BeforeView(ulong era, IReadOnlyList<ReportingMember> members)
     {
-        _suspensions.BeforeView(members);
+        Views.BeforeView(era, members);
+        _suspensions.OnView();
         _reliability.BeforeView(members);
         _policies.OnView();
         _graces.OnView();

@@ -63,6 +63,8 @@ internal sealed class RingObserver(
 
     public IKeeperLink Keeper => (IKeeperLink?)keeper?.Link ?? NoKeeper.Instance;
 
+    private HostClock Clock => new(_nowMonotonicNanoseconds - _now.Nanoseconds);
+
     public void SetTime(Instant now, long time) => (_now, _nowMonotonicNanoseconds) = (now, time);
 
     public void Deliver(in Delivery delivery, ReadOnlySpan<byte> payload)
@@ -86,7 +88,6 @@ internal sealed class RingObserver(
         records.Deliveries.AppendView(installed.Revision, _nowMonotonicNanoseconds);
         if (!view.IsTransitional) records.States.OnViewInstalled(view, _now);
         if (!_isDeparting) witness?.InstallView(view);
-        if (!view.IsTransitional) keeper?.ConfirmedDown?.Remove([.. view.Members.Select(static member => member.Node)]);
         if (!view.IsTransitional) reports?.SetMembers([.. view.Members.Select(static member => member.Node)]);
         configuration?.NotifyChanged();
         _viewInstalled = true;
@@ -146,19 +147,22 @@ internal sealed class RingObserver(
     {
         RecordResources?.Invoke(state);
         witness?.Rank = state.Rank;
+        witness?.KeepsGrant = state.KeepsWitnessGrant;
         _isDeparting = state.IsDeparting;
         _unpublishedResources = _unpublishedResources is { Applied.Count: > 0 } replaced
             ? state with { Applied = [.. replaced.Applied, .. state.Applied] }
             : state;
         problems?.NotifyChanged();
-        if (state.IsPrimary) keeper?.ConfirmedDown?.Save(state.Confirmed);
-        keeper?.Lease.PassOn(state.Inheritance);
+        if (keeper?.Inheritance is { } store) InheritancePage.Write(store.Page, state.Inheritance, _now, Clock);
         keeper?.Link.AnnounceAddressesIfNewEra(state);
         Metrics.Resources.OnStateChanged(state, _now);
     }
 
-    public void LeaseRenewed(Instant until) =>
-        keeper?.Lease.Renew(until.Nanoseconds + _nowMonotonicNanoseconds - _now.Nanoseconds);
+    public void LeaseRenewed(Instant until)
+    {
+        keeper?.Lease.Renew(Clock.ToHostTime(until));
+        if (keeper?.Inheritance is { } store) InheritancePage.Stamp(store.Page, _now, Clock);
+    }
 
     public void RequestWitnessPromise(Instant stamp) => witness?.RequestPromise(stamp);
 

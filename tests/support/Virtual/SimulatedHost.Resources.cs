@@ -41,10 +41,8 @@ public sealed partial class SimulatedHost
     private ulong _lastSeenEra;
     private long _savedUntil;
     private SimulatedHandover? _handover;
-    private IReadOnlyList<Absence> _storedConfirmations = [];   // survive a daemon restart, but not a reboot
-    private bool _storesConfirmations;
-    private Inheritance _storedInheritance;   // likewise
-    private IReadOnlyList<Absence> _recalledConfirmations = [];   // stored by the previous daemon run, and not yet repeated
+    private byte[]? _inheritancePage;   // survives a loss of power too, like a file
+    private int _bootCount;
 
     internal VirtualKeeper Keeper { get; }
 
@@ -225,9 +223,8 @@ public sealed partial class SimulatedHost
     /// </summary>
     private void LeaveIfRestartConfirmed(MembershipNode node)
     {
-        if (_restartGraceUntil == 0 || _isRestartGraceActive || !node.IsRestartAcknowledged) return;
-        if (ConfigurationFile.WitnessVotes > 0) DiscardConfirmations();
-        WriteFinalLease(_restartGraceUntil);
+        if (_restartGraceUntil == 0 || _isRestartGraceActive || node.RestartAcknowledgedUntil is not { } limit) return;
+        WriteFinalLease(limit == Instant.Never ? _restartGraceUntil : Math.Min(_restartGraceUntil, ToGlobalTime(limit)));
         FinishLeaveForRestart(DaemonGeneration);
     }
 
@@ -239,7 +236,15 @@ public sealed partial class SimulatedHost
         _world.WriteTraceLine(this, "resources keep running without a daemon");
     }
 
-    internal void DiscardConfirmations() => (_storedConfirmations, _storesConfirmations) = ([], false);
+    /// <summary>Takes over the page of the previous daemon. A daemon without resources has none.</summary>
+    private Predecessor TakePredecessor()
+    {
+        if (!_world.HasResources) return default;
+        var bootId = BitConverter.GetBytes(_bootCount);
+        var predecessor = new Predecessor(_inheritancePage?.ToArray(), bootId, Keeper.HasLease);
+        InheritancePage.Begin(_inheritancePage ??= new byte[InheritancePage.Bytes], bootId);
+        return predecessor;
+    }
 
     /// <summary>Makes exactly the given probes fail on this host from now on.</summary>
     public void FailProbes(IReadOnlyList<string> failed) => DeliverToNode(DaemonGeneration, node => node.OnProbes(LocalTime, failed, this));
@@ -318,8 +323,6 @@ public sealed partial class SimulatedHost
             if (view.Members.Any(member => member.Node == host.Id)) _absentSince.Remove(host.Id);
             else _absentSince.TryAdd(host.Id, _world.Now);
         }
-
-        _storedConfirmations = [.. _storedConfirmations.Where(absence => _absentSince.ContainsKey(absence.Node))];
     }
 
     /// <summary>Checks that, at rest, each resource runs on one node and this node reports the correct owner.</summary>
@@ -386,8 +389,6 @@ public sealed partial class SimulatedHost
         node.SetKeeperCanSuspend(_world.Grace is not null);
         node.OnKeeperInventory(LocalTime, inventory, [], this);
         Keeper.RepeatReports();
-        node.RecallConfirmations(LocalTime, _world.RecallsConfirmations ? _recalledConfirmations : [], Keeper.HasLease, this);
-        _recalledConfirmations = [];
     }
 
     private void OnKeeperTimeout(int generation, int session)
@@ -500,6 +501,7 @@ public sealed partial class SimulatedHost
     void INodeObserver.LeaseRenewed(Instant until)
     {
         _leaseExpiry = ToGlobalTime(until);
+        if (_inheritancePage is { } page) InheritancePage.Stamp(page, LocalTime, default);
         if (_isRestartGraceActive) return;
         if (_hasKeeperReported || _world.KeeperTiming is null) Keeper.RenewLease(_leaseExpiry);
     }
@@ -513,8 +515,9 @@ public sealed partial class SimulatedHost
         _world.CommandDurabilityChecker?.OnResourcesChanged(this, state);
         if (state.IsPrimary && state.Position.Era != _lastSeenEra) _world.CommandDurabilityChecker?.CheckCommandsAreDurable(this, state);
         _lastSeenEra = state.Position.Era;
-        (ReportedResources, _storedInheritance) = (state, state.Inheritance);
-        if (state.IsPrimary && _storesConfirmations) _storedConfirmations = state.Confirmed;
+        ReportedResources = state;
+        var inheritance = _world.RecallsConfirmations ? state.Inheritance : state.Inheritance with { Confirmed = [] };
+        if (_inheritancePage is { } page) InheritancePage.Write(page, inheritance, LocalTime, default);
         _world.UnmanagedCopyChecker.OnResourcesChanged(this, state);
         TrackFencingNeed(state);
         TrackAwaitedNodes(state);

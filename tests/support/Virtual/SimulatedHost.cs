@@ -106,6 +106,9 @@ public sealed partial class SimulatedHost : INodeEffects, INodeObserver, IKeeper
 
     public bool IsRunning => Node is not null;
 
+    /// <summary>True if the last daemon has left the cluster without keeping a grant, and no other has started since.</summary>
+    public bool HasReleasedWitnessGrant { get; private set; }
+
     /// <summary>True if the daemon is running and has been asked to leave the cluster.</summary>
     public bool IsLeaving => IsRunning && (_isLeaving || _handover is not null);
 
@@ -156,11 +159,11 @@ public sealed partial class SimulatedHost : INodeEffects, INodeObserver, IKeeper
             if (_world.KeeperTiming is not null) foreach (var program in LockClients) program.LosePower();
         }
 
-        if (_isWithoutPower) (_storedConfirmations, _storedInheritance) = ([], Inheritance.None);
+        if (_isWithoutPower) _bootCount++;
         if (_isWithoutPower || DaemonGeneration == 0) Unmanaged.StartEnabledServices();
         if (_isWithoutPower) (_isWithoutPower, PoweredOnAt) = (false, _world.Now);
-        (_recalledConfirmations, _storedConfirmations, _storesConfirmations) = (_storedConfirmations, [], true);
         _world.DaemonStarting?.Invoke(this);
+        HasReleasedWitnessGrant = false;
         DaemonGeneration++;
         IncarnationId = new IncarnationId(_random.NextUInt64(), _random.NextUInt64());
         IncarnationIndex = _world.History.AddIncarnation(new ViewMember(Id, IncarnationId.ShortId), hasDisk && !isOlderDisk);
@@ -177,10 +180,7 @@ public sealed partial class SimulatedHost : INodeEffects, INodeObserver, IKeeper
         Installer?.OnDaemonStarting(hasDisk);
         _recordedLease = null;
         var sequence = Disk.ReadHighestRingSequence();
-
-        // A daemon without resources has no lease page.
-        Node = _world.CreateNode(this, sequence, _world.HasResources ? new Predecessor(_storedInheritance, Keeper.HasLease) : default);
-        _storedInheritance = Inheritance.None;
+        Node = _world.CreateNode(this, sequence, TakePredecessor());
         _world.WriteTraceLine(this, $"started incarnation {IncarnationId.ShortId:x16} after ring sequence {sequence:x}");
         Node.Start(LocalTime, this);
         DeliverFencingPlan(Node);
@@ -530,6 +530,7 @@ public sealed partial class SimulatedHost : INodeEffects, INodeObserver, IKeeper
     {
         _world.History.RecordGracefulLeave(IncarnationIndex, _world.Now);
         _world.WriteTraceLine(this, "left the cluster");
+        HasReleasedWitnessGrant = ReportedResources is not { KeepsWitnessGrant: true };
         Stop();
         _world.CloseTripwires(this);
     }

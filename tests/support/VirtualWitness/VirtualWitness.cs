@@ -41,6 +41,9 @@ public sealed class VirtualWitness
     /// <summary>The clients take the witness and the votes from their active configuration, instead of the initial ones.</summary>
     public bool FollowsConfiguration { get; set; }
 
+    /// <summary>If false, the witness ignores a request to keep a grant across a restart, as release 0.3.0 does.</summary>
+    public bool CanKeepGrants { get; set; } = true;
+
     /// <summary>The members of the ring that had the votes last; empty before the first grant.</summary>
     public IReadOnlyList<Totem.ViewMember> GrantMembers => _persistedGrant?.Members ?? [];
 
@@ -108,6 +111,7 @@ public sealed class VirtualWitness
         var host = client.Host;
         if (host.Node is not { } node)
         {
+            if (host.HasReleasedWitnessGrant && client.Session is { } ended) Release(ended);
             DropSession(client);
             client.Generation = -1;
             return;
@@ -123,7 +127,7 @@ public sealed class VirtualWitness
             }))
             client.HasNotified = false;
         client.WasQuorate = node.Quorum.IsQuorate;
-        lease.Rank = node.Resources.Rank;
+        (lease.Rank, lease.KeepsGrant) = (node.Resources.Rank, node.Resources.KeepsWitnessGrant && CanKeepGrants);
         lease.DropGrantIfExpired(Now + WitnessClient.TickInterval);
         if (client.Session is not null && lease.IsWitnessUnresponsive(Now)) DropSession(client);
         if (client.Session is null && client.CanReachWitness) Connect(client, lease);
@@ -185,6 +189,12 @@ public sealed class VirtualWitness
         lease.BeginSession(Now);
         Send(client, () => _arbiter.OpenSession(Now, session, hello));
     }
+
+    private void Release(ulong session) => _world.ScheduleAt(_world.Now + (Latency / 2), () =>
+    {
+        _arbiter.ReleaseGrants(Now, session);
+        RunArbitration();
+    });
 
     private void DropSession(ClientState client)
     {

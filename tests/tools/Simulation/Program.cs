@@ -1,6 +1,7 @@
 using System.Globalization;
 using Membership.Simulation.Coverage;
 using Membership.Simulation.Plans;
+using Membership.Simulation.Restarts;
 using Membership.Simulation.Runs;
 using Membership.Simulation.Soak;
 using Membership.Simulation.Workloads;
@@ -19,6 +20,7 @@ internal static class CommandLine
         ("unreached", []),
         ("soak", ["seed", "seeds", "base", "jobs", "budget", "trace-from"]),
         ("stops", ["base", "jobs", "failures"]),
+        ("restarts", ["quorum", "base", "jobs", "failures"]),
         ("scenario", ["trace", "plan", "shrink"]),
         ("seed", ["workloads", "quorum", "trace", "plan", "shrink"]),
         ("", ["workloads", "quorum", "seeds", "base", "cpu", "jobs", "failures", "skip"]),
@@ -38,6 +40,8 @@ internal static class CommandLine
                                  run a saved plan
         --stops [--base B] [--jobs J] [--failures F]
                                  stop a whole cluster in every order, and start every set of survivors
+        --restarts PAIRS [--quorum MODE] [--base B] [--jobs J] [--failures F]
+                                 run plans without and with a restart of one daemon, and compare how they end
         --soak TIME [--seeds N] [--base B] [--jobs J] [--budget MILLIONS]
                                  runs of TIME (30m, 6h, 7d) with persistent faults, each scaled down to its budget of events
         --soak TIME --seed S [--budget MILLIONS] [--trace-from TIME]
@@ -64,6 +68,7 @@ internal static class CommandLine
                 return 0;
             case "unreached": return new CoverageReport(ReadFile(options.GetString("unreached") ?? "")).Print(Console.Out) ? 0 : 1;
             case "soak": return SoakCommand.Run(options, options.Has("seed") ? [options.GetUInt64("seed", 0)] : ListSeeds(options, 1));
+            case "restarts": return SearchRestarts(options);
             case "scenario": return RunOne(options, Plan.Parse(ReadFile(options.GetString("scenario") ?? "")));
             case "seed": return RunOne(options, CreatePlan(options));
             default: return RunCampaign(options);
@@ -99,6 +104,13 @@ internal static class CommandLine
         if (options.Has("stops")) campaign.Run(StopEnumeration.ListPlans(options.GetUInt64("base", 1)), jobs);
         else campaign.Run(seeds, jobs);
         return campaign.HasPassed ? 0 : 1;
+    }
+
+    private static int SearchRestarts(CommandOptions options)
+    {
+        var search = new RestartSearch(CreatePlan(options), Console.WriteLine) { FailuresMax = options.GetInt32("failures", 100, min: 1) };
+        search.Run(ListSeeds(options, int.MaxValue), options.GetInt32("restarts", 1, min: 1), options.GetInt32("jobs", 1, min: 1));
+        return search.HasPassed ? 0 : 1;
     }
 
     private static int RunOne(CommandOptions options, Plan plan)

@@ -35,7 +35,7 @@ public sealed class DepartureTests
 
         cluster.FormViews([1], [2]);
 
-        Assert.All(cluster.Nodes, static node => Assert.Empty(node.Failover.State.Confirmed));
+        Assert.All(cluster.Nodes, static node => Assert.Empty(node.Failover.State.Inheritance.Confirmed));
     }
 
     [Fact]

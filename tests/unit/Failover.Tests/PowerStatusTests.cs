@@ -26,6 +26,25 @@ public sealed class PowerStatusTests
     }
 
     [Fact]
+    public void Next_daemon_does_not_trust_that_device_either()
+    {
+        var cluster = CreateWithFenceDevices(2, ExclusiveDb, quorateAloneCount: 2);
+        cluster.FenceDevices.PoweredOffNodes.Add(1);
+        cluster.RunForSeconds(60);
+        var inherited = cluster[2].Failover.State.Inheritance;
+
+        cluster[2].RestartDaemon();
+        cluster[2].Failover.Inherit(inherited, cluster.Now, isLeaseValid: true);
+        cluster.FenceDevices.Configure();
+        cluster[2].Failover.OnKeeper([], cluster[2]);
+        cluster.FormViews([1], [2]);
+        cluster.RunForSeconds(10);
+
+        Assert.True(cluster[1].HoldsResource("db"));
+        Assert.False(cluster[2].HoldsResource("db"));
+    }
+
+    [Fact]
     public void Device_status_from_an_operator_query_counts_like_the_nodes_own_query()
     {
         var cluster = CreateWithFenceDevices(2, ExclusiveDb, quorateAloneCount: 2);

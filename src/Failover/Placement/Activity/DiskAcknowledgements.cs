@@ -24,6 +24,11 @@ internal sealed class DiskAcknowledgements
     /// <summary>Returns true if the only other node that can be quorate starts nothing without proof that this one is down.</summary>
     public static bool DoesPeerNeedProof(QuorumState? quorum) => quorum is { IsTwoNode: true, NodesQuorateAlone.Count: 2 };
 
+    /// <summary>Returns true if the view has one member, and the absent nodes can be quorate only with the witness's votes.</summary>
+    public static bool DoOthersNeedWitness(NodeEvidence nodes, QuorumState? quorum) =>
+        nodes.Members.Count == 1 && quorum is { WitnessVotes: > 0, NodesQuorateAlone.Count: 0 } && CanAbsentNodesAct(nodes, quorum)
+        && !quorum.IsQuorumWithout([.. nodes.Members.Keys], quorum.WitnessVotes);
+
     /// <summary>Asks the members to report when their disks have this position.</summary>
     public void Await(LogPosition position) => LastAwaited = position;
 
@@ -58,12 +63,12 @@ internal sealed class DiskAcknowledgements
         return quorum.IsQuorumWithout([.. nodes.Members.Keys.Except(awaited)]) ? awaited : [];
     }
 
-    /// <summary>Returns true if the node's restart lease is on its own disk, and on a disk of every quorum.</summary>
+    /// <summary>Returns true if the node's restart lease is on its own disk, and on a disk of every quorum without the witness.</summary>
     public bool IsRestartLeaseStored(NodeEvidence nodes, QuorumState? quorum, NodeId node)
     {
         if (!_restartLeases.TryGetValue(node, out var position)) return false;
         List<NodeId> informed = [.. nodes.Members.Keys.Where(member => HasStored(member, position))];
-        if (DoesPeerNeedProof(quorum)) return informed.Count == nodes.Members.Count;
+        if (DoesPeerNeedProof(quorum) || DoOthersNeedWitness(nodes, quorum)) return informed.Count == nodes.Members.Count;
         return informed.Contains(node) && !CanOthersAct(informed, quorum);
     }
 

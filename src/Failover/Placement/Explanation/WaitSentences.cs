@@ -71,6 +71,11 @@ internal sealed class WaitSentences(NodeEvidence nodes, FencingPolicy fencing, W
                 new(ReasonCodes.Unmanaged, $"an unmanaged copy was active on node {node}, which is absent{DescribeFencing(node)}"),
             DoubtCause.MayHaveActed when nodes.IsMember(node) => new(
                 ReasonCodes.MayHaveActed, $"node {node} may have started it while it was absent; {then} when that node's keeper answers"),
+            DoubtCause.MayHaveActed when nodes.PossiblyActive.Contains(node) && fencing.Records.Find(node) is { HasLeftCleanly: true } =>
+                new(
+                    ReasonCodes.MayHaveActed,
+                    $"node {node} stopped cleanly, but the witness cannot rule out that it has been started and had quorum since"
+                    + $"{DescribeFencing(node)}"),
             DoubtCause.MayHaveActed when nodes.PossiblyActive.Contains(node) => new(
                 ReasonCodes.MayHaveActed, $"node {node} may have been quorate last and may have it{DescribeFencing(node)}"),
             DoubtCause.MayHaveActed =>

@@ -6,7 +6,8 @@ namespace Membership.Failover.Local;
 /// <summary>Tracks the orders that this node sends to the fence devices of one other node, one at a time.</summary>
 /// <param name="target">The node, and the time that its devices may take.</param>
 /// <param name="firstCheck">When the devices are first checked, so that a failure is known before they are needed.</param>
-internal sealed class FenceTargetTracker(FenceTarget target, Instant firstCheck)
+/// <param name="areDevicesWrong">The previous daemon's <see cref="AreDevicesWrong"/>.</param>
+internal sealed class FenceTargetTracker(FenceTarget target, Instant firstCheck, bool areDevicesWrong = false)
 {
     /// <summary>A device's message is sent to every member, so its length is limited.</summary>
     private const int MessageLengthMax = 300;
@@ -49,7 +50,7 @@ internal sealed class FenceTargetTracker(FenceTarget target, Instant firstCheck)
     /// The devices reported "off" for a node that stayed a member, and have not reported "on" for it as a member since. They are broken or
     /// belong to another host, so their answers about an absent node prove nothing.
     /// </summary>
-    public bool AreDevicesWrong { get; private set; }
+    public bool AreDevicesWrong { get; private set; } = areDevicesWrong;
 
     /// <summary>The devices answered the last request, or have not been asked yet. Wrong devices count as not responding.</summary>
     public bool DevicesRespond { get; private set; } = true;

@@ -28,12 +28,16 @@ internal sealed class FencingCoordinator(LocalContext context, KeeperTracker kee
     /// <summary>A node has other work right after its start, and some devices serve only one client at a time.</summary>
     private static readonly TimeSpan FirstCheckDelay = TimeSpan.FromSeconds(10);
 
+    /// <summary>The usual time of a daemon's restart, with a margin. A turn that begins sooner would be missed.</summary>
+    private static readonly TimeSpan TurnLead = TimeSpan.FromSeconds(10);
+
     private static readonly TimeSpan CheckInterval = TimeSpan.FromHours(1);
     private static readonly TimeSpan FailedCheckInterval = TimeSpan.FromMinutes(5);
     private static readonly TimeSpan AttemptWindow = TimeSpan.FromHours(1);
 
     private readonly SortedDictionary<NodeId, FenceTargetTracker> _trackers = [];
     private readonly FencingPermissions _permissions = new(context);
+    private readonly Dictionary<NodeId, string> _wrongDevices = [];   // inherited, until their node has a tracker
     private LogPosition _ownDecidedAt;               // the operation that this daemon run decided and has not finished
     private Instant? _ownDeadline;                   // null until that operation is first examined
     private bool _hasBegunOwn;                       // the keeper has its power-off order
@@ -67,6 +71,30 @@ internal sealed class FencingCoordinator(LocalContext context, KeeperTracker kee
     public Instant StartupGraceEnd => _permissions.StartupGraceEnd;
 
     private FencingPolicy Fencing => context.Table.Fencing;
+
+    /// <inheritdoc cref="FencingPermissions.Inherit"/>
+    public void Inherit(FencingMemory memory, Instant endedAt)
+    {
+        _permissions.Inherit(memory, endedAt);
+        foreach (var peer in memory.Peers)
+        {
+            if (peer.WrongDevices is { } devices) _wrongDevices[peer.Node] = devices;
+        }
+    }
+
+    /// <summary>A daemon that departs passes nothing on, because its peer then serves without fencing it.</summary>
+    public FencingMemory Remember() => context.IsDeparting
+        ? FencingMemory.None
+        : _permissions.Remember(_trackers.Values.Where(static tracker => tracker.AreDevicesWrong)
+            .Select(static tracker => KeyValuePair.Create(tracker.Target.Node, tracker.Target.Devices))
+            .Concat(_wrongDevices)
+            .ToDictionary());
+
+    /// <inheritdoc cref="FailoverNode.IsAboutToFence"/>
+    public bool IsAboutToFence(Instant now) =>
+        (OwnsCurrentOperation && Fencing.Records.FenceOperation is { HasFailed: false })
+        || _trackers.Values.Any(tracker =>
+            tracker is { Need: FencingNeed.Off, DevicesRespond: true, Turn.Every.Ticks: > 0 } && tracker.Turn.Next(now) <= now + TurnLead);
 
     public FencingTurn GetTurn(NodeId node) => _trackers.GetValueOrDefault(node)?.Turn ?? FencingTurn.None;
 
@@ -166,8 +194,12 @@ internal sealed class FencingCoordinator(LocalContext context, KeeperTracker kee
         }
 
         var rank = 1 + Plan.Devices.Count(target => target.Node < context.Self);   // not the node id, which may be as high as 65535
-        foreach (var target in Plan.Devices.Where(target => target.Node != context.Self))
-            _trackers.TryAdd(target.Node, new FenceTargetTracker(target, now + FirstCheckDelay + (MemberStagger * rank)));
+        foreach (var target in Plan.Devices.Where(target => target.Node != context.Self && !_trackers.ContainsKey(target.Node)))
+        {
+            var areWrong = _wrongDevices.Remove(target.Node, out var devices) && devices == target.Devices;
+            _trackers.Add(target.Node, new FenceTargetTracker(target, now + FirstCheckDelay + (MemberStagger * rank), areWrong));
+        }
+
         _permissions.Observe(now, Plan, _trackers.Keys);
         if (!context.IsLive) return;
         foreach (var tracker in _trackers.Values.Where(tracker => !context.Table.IsMember(tracker.Target.Node))) tracker.OnAbsent();
@@ -196,7 +228,7 @@ internal sealed class FencingCoordinator(LocalContext context, KeeperTracker kee
         else if (need == FencingNeed.Off) UpdateTurn(now, tracker);
 
         if (tracker.IsOn && Fencing.CanFence(node) && _permissions.KeepsQuorumWithout(node) && !_permissions.IsSpared(node)
-            && tracker.Turn.LeftAt(now) > TimeSpan.Zero)
+            && !context.IsRestarting && tracker.Turn.LeftAt(now) > TimeSpan.Zero)
         {
             tracker.OnPowerOffProposed(now);
             var milliseconds = (uint)GetOperationTime(target).TotalMilliseconds;
@@ -240,7 +272,7 @@ internal sealed class FencingCoordinator(LocalContext context, KeeperTracker kee
         var within = tracker.Turn.LeftAt(now);
         var hasReturned = operation.AbsenceId != 0 && context.Table.IsMember(operation.Node);
         var isTooLate = within == TimeSpan.Zero || now + within > _ownDeadline;
-        if (context.IsDeparting || hasReturned || isTooLate || !Fencing.IsStillNeeded(operation)
+        if (context.IsDeparting || context.IsRestarting || hasReturned || isTooLate || !Fencing.IsStillNeeded(operation)
             || !_permissions.KeepsQuorumWithout(operation.Node) || _permissions.IsSpared(operation.Node))
         {
             effects.Submit(new Operation.FenceFinished(operation.DecidedAt, false, PowerStatus.Unknown, false, ""));

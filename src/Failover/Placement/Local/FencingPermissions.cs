@@ -1,6 +1,7 @@
 using Membership.Failover.Fencing;
 using Membership.Links;
 using Membership.Quorum;
+using Membership.Replication;
 
 namespace Membership.Failover.Local;
 
@@ -14,20 +15,43 @@ internal sealed class FencingPermissions(LocalContext context)
     /// <summary>After this time a node may fence one that it has never met, which lets a booting node join first.</summary>
     private static readonly TimeSpan StartupGrace = TimeSpan.FromMinutes(2);
 
-    private readonly HashSet<NodeId> _met = [];   // in a view, by this daemon run
-    private readonly PartitionTimes _partitions = new();
+    private readonly SortedSet<NodeId> _met = [];   // in a primary view, by this daemon or by one that it continues
+    private readonly Dictionary<NodeId, Partition> _partitions = [];
     private readonly Dictionary<NodeId, PairRanks> _agreedRanks = [];   // by peer
-    private Instant? _startedAt;
+    private Instant _startedAt = Instant.Never;
+    private Instant _unobservedSince = Instant.Never;
 
     /// <summary>The time from which this node may fence nodes that it has never met.</summary>
-    public Instant StartupGraceEnd => _startedAt is { } start ? start + StartupGrace : Instant.Never;
+    public Instant StartupGraceEnd => _startedAt == Instant.Never ? Instant.Never : _startedAt + StartupGrace;
+
+    /// <param name="endedAt">When the previous daemon ended, which is when its peers lost this node.</param>
+    public void Inherit(FencingMemory memory, Instant endedAt)
+    {
+        _startedAt = memory.StartedAt;
+        if (memory.Peers.Any(static peer => peer.IsMet)) _unobservedSince = FailoverNode.Min(memory.UnobservedSince, endedAt);
+        foreach (var peer in memory.Peers)
+        {
+            if (peer.IsMet) _met.Add(peer.Node);
+            if (peer.Partition is { } partition) _partitions[peer.Node] = partition;
+            _agreedRanks[peer.Node] = peer.Ranks;
+        }
+    }
+
+    /// <summary>Returns the value that <see cref="Inherit"/> takes in the next daemon.</summary>
+    public FencingMemory Remember(IReadOnlyDictionary<NodeId, string> wrongDevices) => new(
+        _startedAt, _unobservedSince,
+        [
+            .. _met.Union(_partitions.Keys).Union(wrongDevices.Keys).Order().Select(node => new PeerMemory(
+                node, _met.Contains(node), _agreedRanks.GetValueOrDefault(node),
+                _partitions.TryGetValue(node, out var partition) ? partition : null, wrongDevices.GetValueOrDefault(node))),
+        ]);
 
     public void OnView() => _met.UnionWith(context.Table.Members);
 
     /// <summary>Records which nodes are absent. Nodes without devices count too, as the file may gain some during a partition.</summary>
     public void Observe(Instant now, FencingPlan plan, IEnumerable<NodeId> targets)
     {
-        _startedAt ??= now;
+        _startedAt = FailoverNode.Min(_startedAt, now);
         foreach (var peer in context.Table.Quorum?.NodesQuorateAlone ?? [])
         {
             if (peer != context.Self && context.CanDecide && context.Table.IsMember(peer))
@@ -35,7 +59,14 @@ internal sealed class FencingPermissions(LocalContext context)
         }
 
         if (!context.IsLive || plan == FencingPlan.None) return;
-        foreach (var node in _met.Union(targets)) _partitions.Observe(node, !context.Table.IsMember(node), now, plan, context.Grace);
+        foreach (var node in _met.Union(targets))
+        {
+            if (context.Table.IsMember(node)) _partitions.Remove(node);
+            else if (!_partitions.ContainsKey(node))
+                _partitions[node] = Partition.Begin(now, FailoverNode.Min(_unobservedSince, now), plan, context.Grace, GetRestartWait());
+        }
+
+        _unobservedSince = Instant.Never;
     }
 
     public bool MayFence(Instant now, NodeId node) =>
@@ -72,17 +103,24 @@ internal sealed class FencingPermissions(LocalContext context)
         var (node, unlimited) = (target.Node, new FencingTurn(now, target.OffWithin, TimeSpan.Zero));
         if (context.Table.IsMember(node) || IsWantedOff(node)) return unlimited;
         if (!MayFence(now, node) || context.Table.Quorum is not { } quorum) return FencingTurn.None;
-        if (quorum.NodesQuorateAlone.Contains(node))
-            return _partitions.GetTurnOfPair(node, GetTurnNumber(node), target.OffWithin);
+        if (quorum.NodesQuorateAlone.Contains(node)) return GetTurnOfPair(target);
 
         // A node that may have had a primary view of its own may have decided to fence this one.
         var from = quorum.PossiblyActiveAbsentNodes.Contains(node) ? now + plan.Delay : now;
-        var graceEnd = context.Table.Fencing.IsUrgent(node) ? now : _partitions.GetGraceEnd(node);
+        var graceEnd = context.Table.Fencing.IsUrgent(node) ? now : _partitions.GetValueOrDefault(node).GraceEnd;
         return unlimited with { From = from > graceEnd ? from : graceEnd };
     }
 
-    private int GetTurnNumber(NodeId peer) =>
-        context.Table.Fencing.GetTurnOfPair(context.Self, peer, _agreedRanks.GetValueOrDefault(peer), context.Rank);
+    private FencingTurn GetTurnOfPair(FenceTarget target)
+    {
+        var (peer, fencing, agreed) = (target.Node, context.Table.Fencing, _agreedRanks.GetValueOrDefault(target.Node));
+        return _partitions[peer].GetTurnOfPair(
+            fencing.GetTurnOfPair(context.Self, peer, agreed, context.Rank),
+            fencing.GetTurnOfPair(peer, context.Self, new PairRanks(agreed.Peer, agreed.Own), agreed.Peer), target.OffWithin);
+    }
+
+    private TimeSpan GetRestartWait() => ReplicationOptions.GetLeaseExpiryWait(
+        TimeSpan.FromMilliseconds(context.Table.RestartLeases.GetValueOrDefault(context.Self).Milliseconds));
 
     /// <summary>Returns true if the node would have no quorum after its boot, so that no loop of fencing can begin.</summary>
     private bool CannotFenceBack(NodeId node) =>

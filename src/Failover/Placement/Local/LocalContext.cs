@@ -31,6 +31,9 @@ internal sealed class LocalContext(NodeId self)
     /// <summary>The daemon is stopping for good. It starts nothing and takes no fencing action.</summary>
     public bool IsDeparting { get; set; }
 
+    /// <summary>The daemon has announced a restart. It powers no node off, because it would not learn the result.</summary>
+    public bool IsRestarting { get; set; }
+
     /// <summary>Something has changed since the last call to <see cref="FailoverNode.Settle"/>.</summary>
     public bool HasChanged { get; set; }
 

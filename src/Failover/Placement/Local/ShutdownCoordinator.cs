@@ -12,6 +12,10 @@ internal sealed class ShutdownCoordinator(LocalContext context, KeeperTracker ke
     private ulong _endedIncarnation;   // the earlier daemon whose restart lease this one has ended in this view
     private DepartureStage _stage;
     private bool _restartsWithinGrace;
+    private bool _canOthersTakeOver;
+    private bool _hasBeenQuorate;   // this daemon, or one that it continues
+    private bool _hasAskedWitness;
+    private bool _hasInheritedLease;   // the keeper may still have the previous daemon's lease
 
     private enum DepartureStage
     {
@@ -28,14 +32,8 @@ internal sealed class ShutdownCoordinator(LocalContext context, KeeperTracker ke
     /// <summary>The resources that a restart without a restart lease leaves to the grace; null unless such a restart has begun.</summary>
     public HashSet<string>? LeftToGrace => _restartsWithinGrace ? ListLeftToGrace() : null;
 
-    /// <summary>This daemon, or one that it continues, has been in a primary view.</summary>
-    public bool HasBeenQuorate { get; set; }
-
-    /// <summary>A daemon that leaves passes nothing on, because the others then act without proof that its host is off.</summary>
-    public Inheritance Inheritance =>
-        !HasBeenQuorate || IsLeaving || context.IsDeparting ? Inheritance.None
-        : context.Table.IsAnyRecordInDoubt ? Inheritance.Quorum
-        : Inheritance.Quorum | Inheritance.CurrentRecords;
+    /// <inheritdoc cref="FailoverState.KeepsWitnessGrant"/>
+    public bool KeepsWitnessGrant => _hasInheritedLease || (_hasAskedWitness && !IsLeaving);
 
     public bool HasDeparted => _stage == DepartureStage.Complete;
 
@@ -47,9 +45,16 @@ internal sealed class ShutdownCoordinator(LocalContext context, KeeperTracker ke
     /// <summary>The time at which the departure stops waiting for its final probe.</summary>
     public Instant NextDeadline { get; private set; } = Instant.Never;
 
+    public void Inherit(bool hasBeenQuorate, bool isLeaseValid) => (_hasBeenQuorate, _hasInheritedLease) = (hasBeenQuorate, isLeaseValid);
+
+    /// <summary>A daemon that leaves passes no quorum on, because the others then act without proof that its host is off.</summary>
+    public Inheritance Remember() => !_hasBeenQuorate || IsLeaving || context.IsDeparting
+        ? Inheritance.None
+        : new Inheritance { HasBeenQuorate = true, AreRecordsCurrent = !context.Table.IsAnyRecordInDoubt };
+
     public void BeginLeaving(IFailoverEffects effects)
     {
-        IsLeaving = context.HasChanged = true;
+        (IsLeaving, context.IsRestarting, context.HasChanged) = (true, false, true);
         effects.Submit(new Operation.Leaving());
     }
 
@@ -58,13 +63,19 @@ internal sealed class ShutdownCoordinator(LocalContext context, KeeperTracker ke
         if (!context.IsLive || !keeper.IsKnown || keeper.IsDisconnected) return false;
         if (time is null ? context.Table.CanAbsentNodesAct : context.Table.CouldRestartBeIgnored) return false;
         effects.Submit(new Operation.RestartAnnounced((uint)(time?.TotalMilliseconds ?? 0)));
+        (context.IsRestarting, context.HasChanged) = (time is not null, true);
         return true;
     }
 
+    /// <summary>Asks the witness to keep its grant once a restart needs that, which may be in a later view than its announcement.</summary>
+    public void Settle() => _hasAskedWitness |= context.IsRestarting && context.IsLive && context.Table.DoesRestartNeedWitness;
+
     /// <inheritdoc cref="FailoverNode.BeginRestartWithinGrace"/>
-    public bool BeginRestartWithinGrace()
+    public bool BeginRestartWithinGrace(bool canOthersTakeOver)
     {
-        if (keeper.AcceptsCommands && (WouldNextDaemonWait() || !keeper.Entries.Keys.Any(ContinuesAfterCrash))) return false;
+        _canOthersTakeOver = canOthersTakeOver;
+        var isReleaseBetter = WouldNextDaemonWait() || (canOthersTakeOver && !keeper.Entries.Keys.Any(ContinuesAfterCrash));
+        if (keeper.AcceptsCommands && isReleaseBetter) return false;
         _restartsWithinGrace = context.HasChanged = true;
         return true;
     }
@@ -86,24 +97,25 @@ internal sealed class ShutdownCoordinator(LocalContext context, KeeperTracker ke
         }
     }
 
-    /// <summary>The next daemon thaws a frozen process only if no other node can run it (invariant I80).</summary>
+    /// <summary>A frozen process is killed if another node has run it (invariant I80), so it stops in order if that is likely.</summary>
     private bool ContinuesAfterCrash(string name) => keeper.Entries[name].LeaseExpiry.Sent.Action switch
     {
         LeaseExpiryAction.Run => true,
-        LeaseExpiryAction.Freeze => context.FindInstance(name) is { Spec.Only.Count: 1 },
+        LeaseExpiryAction.Freeze => !_canOthersTakeOver || context.FindInstance(name) is { Spec.Only.Count: 1 },
         _ => false,
     };
 
     /// <summary>Returns true if the next daemon would wait for a node that is not expected back, so that the grace would pass.</summary>
     private bool WouldNextDaemonWait() =>
-        context.IsLive && context.Table.Quorum is { } quorum && quorum.Conditions.HasFlag(QuorumConditions.WaitForAll)
+        context.IsLive && context.Table.Quorum is { NeedsMajority: false } quorum && quorum.Conditions.HasFlag(QuorumConditions.WaitForAll)
         && quorum.Members.Any(member => !member.IsPresent && !context.Table.State.Nodes.IsRestarting(member.Node));
 
     /// <summary>Takes over the keeper's lease, for good even if the connection is lost again, and ends an earlier restart lease.</summary>
     /// <remarks>The operation is sent with a token, and each token renews the keeper's lease before anything is sent.</remarks>
-    public void TakeOverKeeper(IFailoverEffects effects)
+    public void TakeOverKeeper(bool hasLease, IFailoverEffects effects)
     {
         effects.Keeper.KeeperKnown();
+        _hasInheritedLease &= !hasLease;
         if (context.Table.FindRestartLeaseToEnd(context.Self) is not { } incarnation || incarnation == _endedIncarnation) return;
         _endedIncarnation = incarnation;
         effects.Submit(new Operation.RestartLeaseEnded(context.Self, incarnation));
@@ -150,7 +162,7 @@ internal sealed class ShutdownCoordinator(LocalContext context, KeeperTracker ke
 
     public void OnView()
     {
-        (_endedIncarnation, HasBeenQuorate) = (0, true);
+        (_endedIncarnation, _hasBeenQuorate) = (0, true);
         if (_stage == DepartureStage.AppliedInTransitionalView) _stage = DepartureStage.Complete;
     }
 }

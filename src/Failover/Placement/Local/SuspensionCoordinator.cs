@@ -6,7 +6,6 @@ namespace Membership.Failover.Local;
 /// <summary>Confirms the grant of each instance that the keeper has suspended, or has the instance stopped (invariant I80).</summary>
 internal sealed class SuspensionCoordinator(LocalContext context, KeeperTracker keeper)
 {
-    private readonly Dictionary<NodeId, ulong> _lastMembers = [];   // of earlier primary views, with their last incarnations
     private Instant _viewBeganAt = Instant.Never;   // also until the first input in a view
     private bool _awaitsLease;
 
@@ -29,19 +28,7 @@ internal sealed class SuspensionCoordinator(LocalContext context, KeeperTracker 
         context.HasChanged |= _awaitsLease;
     }
 
-    /// <summary>Notes the grants that may have had a successor. Call it with the adopted table, before the view changes that.</summary>
-    public void BeforeView(IReadOnlyList<ReportingMember> members)
-    {
-        var isComplete = DoMembersRememberEveryView(members);
-        foreach (var (name, entry) in keeper.Entries)
-        {
-            if (!isComplete || context.Table.State.Activity.Find(name)?.LastGrantNumber != entry.StartNumber)
-                entry.LeaseExpiry.UnprovenAt = Instant.Never;
-        }
-
-        _viewBeganAt = Instant.Never;
-        foreach (var member in members) _lastMembers[member.Node] = member.Incarnation;
-    }
+    public void OnView() => _viewBeganAt = Instant.Never;
 
     /// <param name="isKeeperReady">The members know what the keeper holds, and it is connected.</param>
     public void Settle(Instant now, bool isKeeperReady, IFailoverEffects effects)
@@ -96,22 +83,4 @@ internal sealed class SuspensionCoordinator(LocalContext context, KeeperTracker 
     private bool IsLastRecordedPrimary(ResourceSpec spec, ulong startNumber) =>
         spec is { IsPrimaryRole: true, Capabilities.KeepsInSyncSet: true }
         && context.Table.FindCopySet(spec.Name) is { IsCurrent: true, Record: { } record } && record.RoleStart == startNumber;
-
-    /// <summary>
-    /// Returns true if each primary view since this node's previous one had a member that is here and has not restarted. A restart loses
-    /// the grants that only a lease protects.
-    /// </summary>
-    private bool DoMembersRememberEveryView(IReadOnlyList<ReportingMember> members)
-    {
-        if (context.Table.Quorum is not { } quorum) return false;
-        List<NodeId> remembering =
-        [
-            .. from member in members
-               where _lastMembers.TryGetValue(member.Node, out var incarnation) && incarnation == member.Incarnation
-               select member.Node,
-        ];
-        return quorum.NodesQuorateAlone.All(remembering.Contains)
-            && (!quorum.IsQuorumWithout(remembering)
-                || (remembering.Count == members.Count && quorum.PossiblyActiveAbsentNodes.Count == 0));
-    }
 }

@@ -64,7 +64,10 @@ internal sealed class ResourceTable(TableState state, Dictionary<ulong, IReadOnl
     public bool CanAbsentNodesAct => DiskAcknowledgements.CanAbsentNodesAct(Nodes, Quorum);
 
     /// <summary>True if absent nodes could start the resources of a member during its restart lease.</summary>
-    public bool CouldRestartBeIgnored => CanAbsentNodesAct && !DiskAcknowledgements.DoesPeerNeedProof(Quorum);
+    public bool CouldRestartBeIgnored => CanAbsentNodesAct && !DiskAcknowledgements.DoesPeerNeedProof(Quorum) && !DoesRestartNeedWitness;
+
+    /// <inheritdoc cref="DiskAcknowledgements.DoOthersNeedWitness"/>
+    public bool DoesRestartNeedWitness => DiskAcknowledgements.DoOthersNeedWitness(Nodes, Quorum);
 
     /// <summary>The nodes whose resources keep running without a daemon.</summary>
     public IReadOnlyDictionary<NodeId, RestartLease> RestartLeases => Nodes.RestartLeases;

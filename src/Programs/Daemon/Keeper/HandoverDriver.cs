@@ -21,7 +21,7 @@ internal sealed class HandoverDriver(string node, RingHost host, LocalKeeper kee
 
     private long _clockOriginNs;   // the node's time 0 on the lease's clock
     private string _resourceThatEndsWithDaemon = "";
-    private int _restartLeaseSeconds;
+    private long _finalLeaseEndNs;
 
     bool IHandoverHost.IsKeeperResponding => keeper.Status.IsResponding != false;
 
@@ -50,10 +50,11 @@ internal sealed class HandoverDriver(string node, RingHost host, LocalKeeper kee
             resources);
     }
 
-    void IHandoverHost.WriteFinalLease(Instant until) =>
-        keeper.Lease.WriteFinal(until == Instant.Never ? LeasePage.UnlimitedDeadline : _clockOriginNs + until.Nanoseconds);
-
-    void IHandoverHost.DiscardConfirmations() => keeper.DiscardConfirmations();
+    void IHandoverHost.WriteFinalLease(Instant until)
+    {
+        _finalLeaseEndNs = until == Instant.Never ? LeasePage.UnlimitedDeadline : _clockOriginNs + until.Nanoseconds;
+        keeper.Lease.WriteFinal(_finalLeaseEndNs);
+    }
 
     void IHandoverHost.Report(HandoverEvent handoverEvent)
     {
@@ -62,7 +63,11 @@ internal sealed class HandoverDriver(string node, RingHost host, LocalKeeper kee
             case HandoverEvent.StoppingBeforeRestart:
                 KeeperSessionLog.StoppingBeforeRestart(logger, node, _resourceThatEndsWithDaemon);
                 break;
-            case HandoverEvent.ResourcesKeptRunning: KeeperSessionLog.ResourcesKeptRunning(logger, node, _restartLeaseSeconds); break;
+            case HandoverEvent.FencingFirst: KeeperSessionLog.FencingBeforeRestart(logger, node); break;
+            case HandoverEvent.ResourcesKeptRunning:
+                var seconds = (int)Math.Ceiling((_finalLeaseEndNs - LeasePage.MonotonicNowNs) / 1e9);
+                KeeperSessionLog.ResourcesKeptRunning(logger, node, seconds);
+                break;
             case HandoverEvent.HeldResourcesKeptRunning: KeeperSessionLog.HeldResourcesKeptRunning(logger, node); break;
             case HandoverEvent.RestartingWithinGrace: KeeperSessionLog.RestartingWithinGrace(logger, node); break;
             case HandoverEvent.ResourcesNotReleased: Log.ResourcesNotReleased(logger, node); break;
@@ -88,7 +93,7 @@ internal sealed class HandoverDriver(string node, RingHost host, LocalKeeper kee
     /// or wait for it. The last node of a pair would only lose the orderly stop of its resources.
     /// </summary>
     private static bool IsWrongGuessHarmless(MembershipNode local, ClusterConfiguration configuration) =>
-        !local.HoldsExclusiveResource
+        local is { HoldsExclusiveResource: false, DoesRestartNeedWitness: false }
         && (configuration.Quorum.Mode != QuorumMode.TwoNode
             || (local is { HoldsNoResources: false, View.Members.Count: > 1 }
                 && configuration.Nodes.All(static each => each.FencingLevels.Count == 0)));
@@ -112,7 +117,6 @@ internal sealed class HandoverDriver(string node, RingHost host, LocalKeeper kee
                 handover = new ShutdownHandover(loop.Node, this, getKind(loop.Node), resources);
                 _clockOriginNs = loop.Clock.ToMonotonicNanoseconds(default);
                 _resourceThatEndsWithDaemon = loop.Node.ResourceThatEndsWithDaemon ?? "";
-                _restartLeaseSeconds = (int)handover.RestartLease.TotalSeconds;
             }
 
             handover.Advance(loop.Now, loop);

@@ -5,7 +5,7 @@ using Membership.KeeperContract;
 namespace Membership.Daemon.Keeper;
 
 /// <summary>The daemon's files in the keeper directory.</summary>
-internal sealed record KeeperFiles(LeasePage Lease, ConsumerResourceRunner? Consumers, ConfirmedDownStore ConfirmedDown);
+internal sealed record KeeperFiles(LeasePage Lease, ConsumerResourceRunner? Consumers, InheritanceStore Inheritance);
 
 /// <summary>
 /// This daemon's exclusive lock on the keeper directory. A keeper must serve only one daemon: a second daemon would stop the resources that
@@ -44,11 +44,9 @@ internal sealed class KeeperDirectoryLock : IDisposable
                     + "A keeper can serve only one daemon. "
                     + "Fix: start a separate keeper with membership-keeper --dir DIR, and start this daemon with --keeper-dir DIR.");
             lease = LeasePage.Create(KeeperDirectory.GetLeasePath(directory));
-            return new KeeperDirectoryLock(
-                lockedDirectory,
-                new KeeperFiles(
-                    lease, createConsumerHost(lease),
-                    new ConfirmedDownStore(Path.Combine(directory, ConfirmedDownStore.FileName), ConfirmedDownStore.GetHostBootId())));
+            var inheritance =
+                new InheritanceStore(directory, InheritanceStore.GetHostBootId(), lease.ReadDeadline() > LeasePage.MonotonicNowNs);
+            return new KeeperDirectoryLock(lockedDirectory, new KeeperFiles(lease, createConsumerHost(lease), inheritance));
         }
         catch (Exception unusable) when (unusable is IOException or UnauthorizedAccessException or StateDirectoryException)
         {

@@ -1,4 +1,3 @@
-using Membership.Failover;
 using Membership.KeeperContract;
 
 namespace Membership.Daemon.Keeper;
@@ -17,14 +16,7 @@ internal sealed class KeeperLease : IDisposable
     /// <summary>Whether the lease in the page, which may be that of the previous daemon, has not expired.</summary>
     public bool IsValid => _page?.ReadDeadline() > LeasePage.MonotonicNowNs;
 
-    /// <summary>Takes over the page, and returns what the previous daemon has passed on in it.</summary>
-    public Inheritance Attach(LeasePage page)
-    {
-        (var stored, page.SuccessorFlags, _page) = ((Inheritance)page.SuccessorFlags, (byte)Inheritance.None, page);
-        return stored;
-    }
-
-    public void PassOn(Inheritance inheritance) => _page?.SuccessorFlags = (byte)inheritance;
+    public void Attach(LeasePage page) => _page = page;
 
     /// <summary>Returns the command, tied to the present lease if it needs one.</summary>
     public KeeperCommand Bind(KeeperCommand command) => _page is { } page ? command.BindToLease(page.ExpiryCount, !IsValid) : command;

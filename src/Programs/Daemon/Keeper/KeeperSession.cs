@@ -413,7 +413,6 @@ internal sealed class KeeperSession(
         watchdog.ReportTimeout(loop);
         var runs = holding.Resources.Select(run => run.CoveredAtNs is { } at ? run with { CoveredAtNs = ToNodeTime(loop, at) } : run);
         loop.Node.OnKeeperInventory(loop.Now, [.. runs], keeper.Link.Consumers?.HeldResources ?? [], loop);
-        loop.Node.RecallConfirmations(loop.Now, keeper.TakeRecoveredConfirmations(), keeper.Lease.IsValid, loop);
         _firstReport.TrySetResult();
     }
 

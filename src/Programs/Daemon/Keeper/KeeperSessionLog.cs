@@ -80,4 +80,8 @@ internal static partial class KeeperSessionLog
         "Node {Node}: the other nodes cannot acknowledge this restart. Resources that the grace protects keep running, and the others "
         + "are stopped. Restart one daemon at a time to avoid this.")]
     public static partial void RestartingWithinGrace(ILogger logger, string node);
+
+    [LoggerMessage(EventId = 5023, Level = LogLevel.Information, Message =
+        "Node {Node} is about to fence another node. The daemon restarts when that is done, or after 45 s.")]
+    public static partial void FencingBeforeRestart(ILogger logger, string node);
 }

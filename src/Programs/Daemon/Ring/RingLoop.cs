@@ -90,7 +90,8 @@ internal sealed partial class RingLoop : IDatagramHandler, IDisposable
         _reservationSink = reservationSink;
         _faults = options.AllowFaultInjection ? new PacketLossInjector(_nodes, options.FaultSeed) : null;
         _exit = new RingThreadExit(0, $"node {options.Self} left the cluster");
-        _node = new MembershipNode(start, ciphers);
+        var predecessor = start.Predecessor with { Clock = new(clock.ToMonotonicNanoseconds(default)) };
+        _node = new MembershipNode(start with { Predecessor = predecessor }, ciphers);
         _transport = transport ?? new RingSockets(_nodes, options, _faults);
     }
 

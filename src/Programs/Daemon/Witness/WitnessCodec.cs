@@ -112,6 +112,7 @@ internal static class WitnessCodec
             Era = report.Era,
             VotingNumber = report.Terms,
             WantsPromise = report.WantsPromise,
+            KeepsGrant = report.KeepsGrant,
             Rank = report.Rank <= (uint)NodeRank.Owner ? (NodeRank)report.Rank : NodeRank.None,   // a later release may have more
         };
     }
@@ -150,6 +151,7 @@ internal static class WitnessCodec
         HoldMs = response.Verdict is VoteDecision.Granted ? (uint)response.Hold.TotalMilliseconds : 0,
         Era = response.Era,
         Terms = response.VotingNumber,
+        Kept = response.IsKept,
         Remembers = true,   // a daemon of release 0.3.0 reads it
         Version = DaemonVersion.Text,
         OutsidePromiseAgeMs = (uint)Math.Min(response.LastPromiseOutsideRingAge.TotalMilliseconds, uint.MaxValue),

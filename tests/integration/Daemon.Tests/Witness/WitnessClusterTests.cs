@@ -37,6 +37,39 @@ public class WitnessClusterTests
         Assert.Equal(7UL, cluster.HighestGrantNumber);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Kept_grant_goes_only_to_the_next_daemon_alone_until_that_gives_it_up(bool witnessRestarts)
+    {
+        var cluster = CreateWithGrant(11);
+        Assert.True(RequestVotes(cluster, 21, 1, 2, CreateKeepingReport(11, 8), 0).IsKept);
+        cluster.CloseSession(1);
+        var record = new PersistedWitnessGrant(1, CreateRingId(8, 11), CreateViewMembers(11), TimeSpan.FromSeconds(HoldSeconds));
+        if (witnessRestarts) cluster = new WitnessClusterState(InstantAtSeconds(21), record);
+        Join(cluster, 22, session: 2, 21);
+        Join(cluster, 22, session: 3, 12);
+
+        // The peer has the better heuristics.
+        var peer = CreateReport(21, CreateRingId(20, 21), 2, 21) with { Heuristics = HeuristicsResult.Passed };
+        RequestVotes(cluster, 24, 3, 1, CreateKeepingReport(12, 16), 0);
+        Assert.Equal(VoteDecision.Wait, RequestVotes(cluster, 24, 2, 1, peer, 0).Verdict);
+
+        RequestVotes(cluster, 25, 3, 2, CreateKeepingReport(12, 24) with { KeepsGrant = false }, 0);
+        Assert.Equal(VoteDecision.Granted, RequestVotes(cluster, 25, 2, 2, peer, 0).Verdict);
+    }
+
+    [Fact]
+    public void Kept_grant_holds_back_a_larger_ring_with_the_same_daemon()
+    {
+        var cluster = CreateWithGrant(11);
+        RequestVotes(cluster, 21, 1, 2, CreateKeepingReport(11, 8), 0);
+
+        var larger = CreateReport(11, CreateRingId(12, 11, 21), 2, 11, 21) with { KeepsGrant = true };
+
+        Assert.Equal(VoteDecision.Wait, RequestVotes(cluster, 22, 1, 3, larger, 0).Verdict);
+    }
+
     [Fact]
     public void After_a_restart_a_node_outside_the_last_grant_waits_for_that_grant_to_expire()
     {
@@ -456,6 +489,9 @@ public class WitnessClusterTests
         Assert.Equal((VoteDecision.Granted, 5UL), (response.Verdict, response.VotingNumber));
         return cluster;
     }
+
+    private static WitnessNodeReport CreateKeepingReport(int member, ulong ring) =>
+        CreateReport(member, CreateRingId(ring, member), 2, member) with { KeepsGrant = true };
 
     private static void Join(WitnessClusterState cluster, double at, ulong session, int member)
     {

@@ -35,8 +35,6 @@ internal sealed class SimulatedHandover : IHandoverHost
     public void WriteFinalLease(Instant until) =>
         _host.WriteFinalLease(until == Instant.Never ? VirtualKeeper.UnlimitedLease : _host.ToGlobalTime(until));
 
-    public void DiscardConfirmations() => _host.DiscardConfirmations();
-
     public void Report(HandoverEvent handoverEvent)
     {
         _world.WriteTraceLine(_host, $"handover: {handoverEvent}");

@@ -46,7 +46,8 @@ internal sealed class MaintainedCluster
         options = configure?.Invoke(options) ?? options;
         _world = new SimulatedCluster(options, (ulong)setup + 1, new KeyedHashCipherSuite()) { IsFaultFree = true, TraceSink = trace };
         _world.Exemptions.EnableAllChecks();
-        if (quorum.Witness != WitnessAlgorithm.None) Witness = new VirtualWitness(_world, quorum.Witness, quorum.WitnessVotes);
+        if (options.Quorum is { Witness: not WitnessAlgorithm.None and var algorithm, WitnessVotes: var votes })
+            Witness = new VirtualWitness(_world, algorithm, votes);
     }
 
     public IReadOnlyList<SimulatedHost> Hosts => _world.Hosts;

@@ -1,6 +1,7 @@
 using Membership.Invariants;
 using Membership.Links;
 using Membership.Simulation.Plans;
+using Membership.Simulation.Restarts;
 using Membership.Virtual;
 
 namespace Membership.Simulation.Runs;
@@ -12,7 +13,7 @@ namespace Membership.Simulation.Runs;
 /// <param name="Outcome">See <see cref="SimulationRun.Outcome"/>.</param>
 internal sealed record RunResult(
     Plan Plan, Violation? Violation, bool IsVoid, ulong TraceHash, TimeSpan Simulated, int Views, IReadOnlyList<Exemption> Exemptions,
-    string? Outcome)
+    string? Outcome, Ending? Ending)
 {
     private const int StackFramesShown = 6;
 

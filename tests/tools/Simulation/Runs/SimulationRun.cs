@@ -3,6 +3,7 @@ using Membership.Links;
 using Membership.Quorum;
 using Membership.Simulation.Faults;
 using Membership.Simulation.Plans;
+using Membership.Simulation.Restarts;
 using Membership.Simulation.Workloads;
 using Membership.Virtual;
 using Membership.Virtual.Witness;
@@ -55,6 +56,9 @@ internal sealed class SimulationRun
     /// <summary>How the run has ended, for the statistics of a campaign; null if its workloads do not tell.</summary>
     public string? Outcome { get; set; }
 
+    /// <summary>What <see cref="RestartSearch"/> compares; null for other workloads.</summary>
+    public Ending? Ending { get; set; }
+
     public IReadOnlyList<SimulatedHost> Hosts => World.Hosts;
 
     public QuorumOptions Quorum => Options.Quorum!;   // not null: every run chooses a mode
@@ -85,7 +89,7 @@ internal sealed class SimulationRun
             run._plan with { Settings = run.Settings.Made, Steps = run.Schedule.Executed },
             world.History.Violations is [var first, ..] ? first : violation, isVoid, world.TraceHash,
             TimeSpan.FromMicroseconds(world.Now / 1000), world.History.RegularViewCount,
-            [.. Enum.GetValues<Exemption>().Where(world.Exemptions.Has)], run.Outcome);
+            [.. Enum.GetValues<Exemption>().Where(world.Exemptions.Has)], run.Outcome, run.Ending);
     }
 
     public bool Has(string workload) => _kinds.Any(kind => kind.Name == workload);

@@ -1,3 +1,4 @@
+using Membership.Simulation.Restarts;
 using Membership.Simulation.Runs;
 using Membership.Virtual;
 
@@ -58,6 +59,8 @@ internal static class WorkloadCatalog
         new("roles", 1, static run => new RoleWorkload(run), "an OCF agent with roles, notifications and durable attributes"),
         new("serving", 3, static run => new ServingWorkload(run), "no fault is repaired, and the survivors must serve if that is safe")
         { Modes = ["majority", "witness", "two-node"], LeavesFaults = true, IsCalm = true },
+        new("restart", 0, static run => new RestartWorkload(run), "lasting faults in every quorum mode, for the comparison of --restarts")
+        { LeavesFaults = true, IsCalm = true },
         new("checkpoints", 3, static run => new CheckpointWorkload(run), "present and former lock holders share a checkpoint"),
         new("votes", 1, static run => new VoteWorkload(run), "operators change the votes")
         { Modes = [.. QuorumModes.All.Select(static mode => mode.Name).Except(["two-node"])] },

@@ -113,7 +113,7 @@ internal sealed class WitnessClient(
         {
             await ends.CancelAsync();
             var isWithdrawn = await StopCountingWitnessVotesAsync();
-            if (_session is { } session) await EndSessionAsync(session, isWithdrawn);
+            if (_session is { } session) await EndSessionAsync(session, releases: isWithdrawn && !feed.KeepsGrant);
             await Task.WhenAll(_session?.Task ?? Task.CompletedTask, _sessionEndTask, _heuristicsTask ?? Task.CompletedTask);
         }
     }
@@ -221,7 +221,7 @@ internal sealed class WitnessClient(
             }
         }
 
-        _lease.Rank = feed.Rank;
+        (_lease.Rank, _lease.KeepsGrant) = (feed.Rank, feed.KeepsGrant);
         _lease.RequestPromise(feed.PromiseStamp);
         await PassPromiseToNodeAsync(cancellationToken);
         await PassResponseToQuorumAsync(cancellationToken);

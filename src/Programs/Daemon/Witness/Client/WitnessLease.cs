@@ -47,6 +47,13 @@ internal sealed class WitnessLease(WitnessSessionHello hello, IReadOnlyDictionar
     /// <summary>The node's rank. A change is reported as soon as a request for a promise would be.</summary>
     public NodeRank Rank { get; set; }
 
+    /// <summary>The node asks the witness to keep its grant across a restart of the daemon. A change is reported at once.</summary>
+    public bool KeepsGrant
+    {
+        get;
+        set => (_isReportDue, field) = (_isReportDue || value != field, value);
+    }
+
     /// <summary>The current ring; <see cref="RingId.None"/> before the first view.</summary>
     public RingId Ring => _observation?.View.Id.Ring ?? RingId.None;
 
@@ -167,6 +174,7 @@ internal sealed class WitnessLease(WitnessSessionHello hello, IReadOnlyDictionar
             Terms = observed.VotingConfigurationNumber,
             WantsPromise = wantsPromise,
             Rank = (uint)rank,
+            KeepsGrant = KeepsGrant,
         };
         report.Members.AddRange(
             observed.View.Members.Select(member =>
@@ -204,6 +212,7 @@ internal sealed class WitnessLease(WitnessSessionHello hello, IReadOnlyDictionar
             LastGrantWithoutNode = isGranted && response.HasElsewhere ? response.Elsewhere : null,
             HistoryId = isGranted ? response.HistoryId : 0,
             LastPromiseOutsideRingAge = TimeSpan.FromMilliseconds((double)response.OutsidePromiseAgeMs),
+            KeptAfterExpiry = isGranted && response.Kept ? _hello.FailureDetectionTime : null,
         };
         return null;
     }

@@ -26,9 +26,22 @@ internal sealed class WitnessReportSource
     private ulong _votingNumber;
     private long _promiseStampNanoseconds;
     private volatile NodeRank _rank;
+    private volatile bool _keepsGrant;
 
     /// <summary>The node's rank, which the client reads at each step.</summary>
     public NodeRank Rank { get => _rank; set => _rank = value; }
+
+    /// <inheritdoc cref="WitnessLease.KeepsGrant"/>
+    public bool KeepsGrant
+    {
+        get => _keepsGrant;
+        set
+        {
+            if (value == _keepsGrant) return;
+            _keepsGrant = value;
+            Changed?.Invoke();
+        }
+    }
 
     /// <summary>The latest observation; null before the first regular view.</summary>
     public ViewObservation? LatestObservation => Volatile.Read(ref _latest);

@@ -10,6 +10,9 @@ internal sealed class HostHistory
     /// <summary>The daemon started after a departure or without a lease, and has not been quorate since.</summary>
     public bool HasJustResumed { get; set; }
 
+    /// <summary>That start followed a boot or a departure, or the node is one of a pair.</summary>
+    public bool MustMeetAll { get; set; }
+
     public long DaemonStartedAt { get; set; }
 
     public bool HasPausedSinceMeeting { get; set; }

@@ -1,3 +1,4 @@
+using Membership.Quorum;
 using Membership.Simulation.Runs;
 using Membership.Virtual;
 using static Membership.Simulation.Runs.SimulationRun;
@@ -42,7 +43,10 @@ internal sealed class ObservedHosts(SimulationRun run, ReplicatedDatabase? datab
         {
             Outlooks.OnFault();
             var history = this[host];
-            history.HasJustResumed |= !host.Keeper.HasLease || host.LastDepartureAt > history.DaemonStartedAt;
+            var hasLeft = host.LastDepartureAt > history.DaemonStartedAt;
+            history.HasJustResumed |= !host.Keeper.HasLease || hasLeft;
+            history.MustMeetAll |= hasLeft || host.WasOffSince(history.DaemonStartedAt) || host.DaemonGeneration == 0
+                || (run.Quorum.Mode == QuorumMode.TwoNode && !host.Keeper.HasLease);
             (history.HasDaemonMetAll, history.DaemonStartedAt, _apartAt) = (false, Now, Now);
             history.FencingsAtClusterStop = null;
             history.HasPausedSinceMeeting |= history.HasJustResumed;
@@ -67,9 +71,9 @@ internal sealed class ObservedHosts(SimulationRun run, ReplicatedDatabase? datab
     public bool HasAllWrites(SimulatedHost host) => database is null || database.HasAllWrites(database.GetCopy(host.Id));
 
     /// <summary>
-    /// Returns true if these nodes must not be quorate, because all of them have started after a pause and some are missing.
+    /// Returns true if these nodes need not be quorate, because all of them have started after a pause and some are missing.
     /// </summary>
-    public bool MustWaitForAll(IReadOnlyCollection<SimulatedHost> side) =>
+    public bool MayWaitForAll(IReadOnlyCollection<SimulatedHost> side) =>
         run.Quorum is { WaitForAll: true, WaitForAllTimeout.Ticks: 0 } && !IsWaitCancelled && side.Count < run.Hosts.Count
         && side.All(host => this[host].HasJustResumed);
 
@@ -111,9 +115,10 @@ internal sealed class ObservedHosts(SimulationRun run, ReplicatedDatabase? datab
     private void SampleQuorate(SimulatedHost host, HostHistory history)
     {
         var members = ListMembers(host);
-        if (history.HasJustResumed && MustWaitForAll(members))
+        if (members.TrueForAll(member => this[member].MustMeetAll) && MayWaitForAll(members))
             throw new InvariantViolationException("I114", $"node {host.Id} is quorate after a pause, although it has not met the others");
-        foreach (var member in members) this[member].HasJustResumed &= !member.IsRunning || member.Node is { Quorum.IsQuorate: false };
+        foreach (var member in members.Where(static member => member.Node is { Quorum.IsQuorate: true }))
+            this[member].HasJustResumed = this[member].MustMeetAll = false;
         history.WasOwner = host.RunsService(ReplicatedDatabase.Name) || host.HoldsResource(ReplicatedDatabase.Name);
         if (members.Count > 1) history.LeftCleanly = host.IsStoppingForGood;
     }

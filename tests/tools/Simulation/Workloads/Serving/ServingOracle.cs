@@ -47,7 +47,7 @@ internal sealed class ServingOracle(SimulationRun run, ObservedHosts observed)
         var able = side.FindAll(host => !observed[host].IsStandby);
         if (able.Count == 0) return Verdict.AllInStandby;
         if (observed.Database is not null && (able = able.FindAll(observed.HasAllWrites)).Count == 0) return Verdict.DataIsElsewhere;
-        if (observed.MustWaitForAll(side)) return Verdict.StartsAlone;
+        if (observed.MayWaitForAll(side)) return Verdict.StartsAlone;
 
         var absent = run.Hosts.Except(side).ToList();
         if (observed.Database is not null && JudgeCopies(able, absent) is var forCopies and not Verdict.Serves) return forCopies;

@@ -11,7 +11,7 @@ namespace Membership.Simulation.Workloads;
 /// A few faults and operator actions, none of which is repaired. The survivors must serve unless a named wait applies (I113). Then an
 /// operator follows the advice.
 /// </summary>
-internal sealed class ServingWorkload(SimulationRun run) : Workload(run)
+internal class ServingWorkload(SimulationRun run) : Workload(run)
 {
     /// <summary>
     /// The values of the setting <c>proof</c>: a switched outlet, a device that fails with its host and a watchdog, and so on.
@@ -31,7 +31,7 @@ internal sealed class ServingWorkload(SimulationRun run) : Workload(run)
 
     private readonly bool _hasCopies = run.Settings.Flag("copies", 0.35);
 
-    private ObservedHosts Observed => field ??= new ObservedHosts(Run, _hasCopies ? CreateDatabase() : null);
+    protected ObservedHosts Observed => field ??= new ObservedHosts(Run, _hasCopies ? CreateDatabase() : null);
 
     public override SimulatedClusterOptions Configure(SimulatedClusterOptions options)
     {

@@ -1,0 +1,70 @@
+using System.Buffers.Binary;
+using Membership.Failover;
+using Membership.Links;
+using Membership.Quorum;
+
+namespace Membership.Node;
+
+/// <summary>The layout of the memory in which a daemon keeps its <see cref="Inheritance"/>. The memory outlives the process.</summary>
+/// <remarks>
+/// Offset 0: the length of the record, a little-endian int32. It is 0 during a write, so a daemon that is killed then leaves nothing.
+/// Offset 4: the format, an int32. Another release that does not know the format inherits nothing.
+/// Offset 8: the host's time at which the daemon last acted, an int64.
+/// Offset 16: the boot id.
+/// Offset 64: the record.
+/// </remarks>
+public static class InheritancePage
+{
+    /// <summary>The size of the page. The record of the largest cluster takes a tenth of it, without the settings of wrong devices.</summary>
+    public const int Bytes = 64 * 1024;
+
+    private const int Format = 1;
+    private const int FormatOffset = 4, TimeOffset = 8, BootIdOffset = 16, RecordOffset = 64;
+
+    /// <summary>Empties the page, and ties it to a boot of the host.</summary>
+    public static void Begin(Span<byte> page, ReadOnlySpan<byte> bootId)
+    {
+        SetLength(page, 0);
+        BinaryPrimitives.WriteInt32LittleEndian(page[FormatOffset..], Format);
+        bootId.CopyTo(page[BootIdOffset..RecordOffset]);
+    }
+
+    /// <summary>Replaces the record. One that does not fit leaves the page empty.</summary>
+    public static void Write(Span<byte> page, Inheritance inheritance, Instant now, HostClock clock)
+    {
+        var writer = new StateWriter();
+        inheritance.Write(writer, clock);
+        var record = writer.ToArray();
+        Stamp(page, now, clock);
+        if (record.AsSpan().SequenceEqual(GetRecord(page))) return;
+        SetLength(page, 0);
+        if (record.AsSpan().TryCopyTo(page[RecordOffset..])) SetLength(page, record.Length);
+    }
+
+    /// <summary>Records that the daemon is still acting.</summary>
+    public static void Stamp(Span<byte> page, Instant now, HostClock clock) =>
+        BinaryPrimitives.WriteInt64LittleEndian(page[TimeOffset..], clock.ToHostTime(now));
+
+    internal static bool IsFromBoot(ReadOnlySpan<byte> page, ReadOnlySpan<byte> bootId) =>
+        page.Length == Bytes && page[BootIdOffset..RecordOffset].StartsWith(bootId);
+
+    internal static (Inheritance Inheritance, Instant EndedAt) Read(ReadOnlySpan<byte> page, HostClock clock)
+    {
+        if (page.Length != Bytes || BinaryPrimitives.ReadInt32LittleEndian(page[FormatOffset..]) != Format) return (Inheritance.None, default);
+        var reader = new StateReader(GetRecord(page));
+        var inheritance = Inheritance.Read(ref reader, clock);
+        var endedAt = clock.ToInstant(BinaryPrimitives.ReadInt64LittleEndian(page[TimeOffset..]));
+        return (reader.IsComplete ? inheritance : Inheritance.None, endedAt);
+    }
+
+    private static ReadOnlySpan<byte> GetRecord(ReadOnlySpan<byte> page) =>
+        page.Slice(RecordOffset, Math.Clamp(BinaryPrimitives.ReadInt32LittleEndian(page), 0, Bytes - RecordOffset));
+
+    /// <summary>The barriers keep the length from being stored before or after the bytes that it covers.</summary>
+    private static void SetLength(Span<byte> page, int length)
+    {
+        Interlocked.MemoryBarrier();
+        BinaryPrimitives.WriteInt32LittleEndian(page, length);
+        Interlocked.MemoryBarrier();
+    }
+}
