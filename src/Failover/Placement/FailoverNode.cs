@@ -622,12 +622,17 @@ public sealed class FailoverNode : IInlineReplicatedTable
         effects.ResourcesChanged(State);
     }
 
-    private Inheritance CollectInheritance() => _shutdown.Remember() with
+    /// <summary>A daemon that leaves passes on neither quorum nor the right to fence, because the others then act without it.</summary>
+    private Inheritance CollectInheritance()
     {
-        Confirmed = _confirmations.Remember(),
-        Views = _rideThrough.Views.Remember(),
-        Fencing = _fencing.Remember(),
-    };
+        var evidence = new Inheritance { Confirmed = _confirmations.Remember(), Views = _rideThrough.Views.Remember() };
+        return _shutdown.IsLeaving || _context.IsDeparting ? evidence : evidence with
+        {
+            HasBeenQuorate = _shutdown.HasBeenQuorate,
+            AreRecordsCurrent = _shutdown.HasBeenQuorate && !Table.IsAnyRecordInDoubt,
+            Fencing = _fencing.Remember(),
+        };
+    }
 
     /// <summary>Returns the keeper's missing prerequisites, and the resources whose probe fails for another reason.</summary>
     private NotReadyResource[] ListNotReady() =>

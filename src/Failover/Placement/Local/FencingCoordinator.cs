@@ -82,10 +82,9 @@ internal sealed class FencingCoordinator(LocalContext context, KeeperTracker kee
         }
     }
 
-    /// <summary>A daemon that departs passes nothing on, because its peer then serves without fencing it.</summary>
-    public FencingMemory Remember() => context.IsDeparting
-        ? FencingMemory.None
-        : _permissions.Remember(_trackers.Values.Where(static tracker => tracker.AreDevicesWrong)
+    /// <inheritdoc cref="FencingPermissions.Remember"/>
+    public FencingMemory Remember() => _permissions.Remember(
+        _trackers.Values.Where(static tracker => tracker.AreDevicesWrong)
             .Select(static tracker => KeyValuePair.Create(tracker.Target.Node, tracker.Target.Devices))
             .Concat(_wrongDevices)
             .ToDictionary());

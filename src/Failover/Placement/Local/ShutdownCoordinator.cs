@@ -13,7 +13,6 @@ internal sealed class ShutdownCoordinator(LocalContext context, KeeperTracker ke
     private DepartureStage _stage;
     private bool _restartsWithinGrace;
     private bool _canOthersTakeOver;
-    private bool _hasBeenQuorate;   // this daemon, or one that it continues
     private bool _hasAskedWitness;
     private bool _hasInheritedLease;   // the keeper may still have the previous daemon's lease
 
@@ -32,6 +31,9 @@ internal sealed class ShutdownCoordinator(LocalContext context, KeeperTracker ke
     /// <summary>The resources that a restart without a restart lease leaves to the grace; null unless such a restart has begun.</summary>
     public HashSet<string>? LeftToGrace => _restartsWithinGrace ? ListLeftToGrace() : null;
 
+    /// <summary>This daemon, or one that it continues, has been in a primary view.</summary>
+    public bool HasBeenQuorate { get; private set; }
+
     /// <inheritdoc cref="FailoverState.KeepsWitnessGrant"/>
     public bool KeepsWitnessGrant => _hasInheritedLease || (_hasAskedWitness && !IsLeaving);
 
@@ -45,12 +47,7 @@ internal sealed class ShutdownCoordinator(LocalContext context, KeeperTracker ke
     /// <summary>The time at which the departure stops waiting for its final probe.</summary>
     public Instant NextDeadline { get; private set; } = Instant.Never;
 
-    public void Inherit(bool hasBeenQuorate, bool isLeaseValid) => (_hasBeenQuorate, _hasInheritedLease) = (hasBeenQuorate, isLeaseValid);
-
-    /// <summary>A daemon that leaves passes no quorum on, because the others then act without proof that its host is off.</summary>
-    public Inheritance Remember() => !_hasBeenQuorate || IsLeaving || context.IsDeparting
-        ? Inheritance.None
-        : new Inheritance { HasBeenQuorate = true, AreRecordsCurrent = !context.Table.IsAnyRecordInDoubt };
+    public void Inherit(bool hasBeenQuorate, bool isLeaseValid) => (HasBeenQuorate, _hasInheritedLease) = (hasBeenQuorate, isLeaseValid);
 
     public void BeginLeaving(IFailoverEffects effects)
     {
@@ -162,7 +159,7 @@ internal sealed class ShutdownCoordinator(LocalContext context, KeeperTracker ke
 
     public void OnView()
     {
-        (_endedIncarnation, _hasBeenQuorate) = (0, true);
+        (_endedIncarnation, HasBeenQuorate) = (0, true);
         if (_stage == DepartureStage.AppliedInTransitionalView) _stage = DepartureStage.Complete;
     }
 }

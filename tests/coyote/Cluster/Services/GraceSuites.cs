@@ -11,6 +11,7 @@ internal static class GraceSuites
 {
     private static readonly TimeSpan Grace = TimeSpan.FromSeconds(6);
     private static readonly ResourceSpec Script = new("script", "script", "{}") { Grace = TimeSpan.FromSeconds(3) };
+    private static readonly ResourceSpec Web = new("web", "process", "{}");
 
     public static IEnumerable<ClusterSuite> All =>
     [
@@ -24,6 +25,8 @@ internal static class GraceSuites
             "orderly-stop", "I97: clean stops of all nodes kill no resource", StopAllNodes),
         new ServiceSetup(WithGrace(Pair, PairWithStartWait)).CreateSuite(
             "last-node-restarts", "I51, I114: the last node of a pair restarts its daemon while its peer boots", RestartLastNode),
+        new ServiceSetup(WithGrace(PairWithWitness)) { HasFenceDevices = false, OtherResources = [Web] }.CreateSuite(
+            "last-node-restarts-with-a-witness", "I134: the witness keeps the last node's grant through its restart", RestartWithWitness),
     ];
 
     private static SimulatedClusterOptions[] WithGrace(params SimulatedClusterOptions[] quorums) =>
@@ -45,6 +48,29 @@ internal static class GraceSuites
         scenario.Expect("I81: the node does not return", scenario.IsSettled);
         run.AfterEachStep = null;
         foreach (var host in run.Hosts) scenario.AssertNeverFenced(host, "the disturbance ended within the grace");
+    }
+
+    private static void RestartWithWitness(ServiceScenario scenario)
+    {
+        var (run, last) = (scenario.Run, scenario.Boot());
+        var peer = scenario.ChooseOther(last);
+        run.RunNow(peer.StopCleanly);
+        scenario.Expect("I60: the peer does not stop", () => !peer.IsRunning && last.ServesResource(Web.Name));
+        run.AdvanceTime(3 * Second);
+        run.RunNow(() => run.Isolate(peer));
+        scenario.Interleave(peer, () => peer.Start(hasDisk: true));
+        run.RunNow(last.StopForRestart);
+        run.Explore(run.Choose(40));
+        run.AdvanceTime(10 * Second, () => !last.IsRunning);
+
+        // The simulated hosts check that the service never runs on both.
+        var isInTime = run.Choose();
+        run.AdvanceTime((isInTime ? run.Choose(4) : 6 + run.Choose(10)) * Second);
+        run.RunNow(() => last.Start(hasDisk: true));
+        run.Explore(20);
+        if (!isInTime) return;
+        var isInterrupted = scenario.TryAwait(2 * (long)Grace.TotalNanoseconds, () => !last.ServesResource(Web.Name));
+        run.Assert(!isInterrupted, $"I133: the restart of its daemon interrupted the service on node {last.Id}");
     }
 
     private static void RestartLastNode(ServiceScenario scenario)

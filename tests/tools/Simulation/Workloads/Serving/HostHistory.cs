@@ -17,6 +17,7 @@ internal sealed class HostHistory
 
     public bool HasPausedSinceMeeting { get; set; }
 
+    /// <summary>This daemon, or one that it continues without a pause, has been in a view of all nodes.</summary>
     public bool HasDaemonMetAll { get; set; }
 
     /// <summary>The host's last daemon with quorum announced its departure to other members.</summary>

@@ -47,7 +47,8 @@ internal sealed class ObservedHosts(SimulationRun run, ReplicatedDatabase? datab
             history.HasJustResumed |= !host.Keeper.HasLease || hasLeft;
             history.MustMeetAll |= hasLeft || host.WasOffSince(history.DaemonStartedAt) || host.DaemonGeneration == 0
                 || (run.Quorum.Mode == QuorumMode.TwoNode && !host.Keeper.HasLease);
-            (history.HasDaemonMetAll, history.DaemonStartedAt, _apartAt) = (false, Now, Now);
+            history.HasDaemonMetAll &= host.Keeper.HasLease && !hasLeft;
+            (history.DaemonStartedAt, _apartAt) = (Now, Now);
             history.FencingsAtClusterStop = null;
             history.HasPausedSinceMeeting |= history.HasJustResumed;
         };

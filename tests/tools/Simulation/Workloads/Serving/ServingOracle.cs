@@ -75,7 +75,7 @@ internal sealed class ServingOracle(SimulationRun run, ObservedHosts observed)
             PowerStatus.Off => Verdict.Serves,
             PowerStatus.On when other.LeftCleanly => Verdict.StoppedCleanly,
 
-            // Only the turns keep the nodes of a pair from fencing each other, and a new daemon does not know when they began.
+            // Only the turns keep the nodes of a pair from fencing each other, and after a pause a daemon may not know when they began.
             PowerStatus.On => IsPair && !survivor.HasDaemonMetAll ? Verdict.NoProof : Verdict.Serves,
             _ when IsPair => Verdict.NoProof,
             _ when mayHaveActed => Verdict.WitnessVotedLast,
