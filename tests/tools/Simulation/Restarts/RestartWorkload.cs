@@ -23,8 +23,8 @@ internal sealed class RestartWorkload(SimulationRun run) : ServingWorkload(run)
     /// <summary>The time in which the nodes notice a fault, and the witness decides.</summary>
     private const long DetectionTime = 3 * Second / 2;
 
-    /// <summary>The time from the start of a daemon until it is in a primary view, and the witness has voted for that.</summary>
-    private const long JoinTime = Second;
+    /// <summary>The time from the start of a daemon until it is in a primary view, and a witness's grant to its predecessor has ended.</summary>
+    private const long JoinTime = 3 * Second;
 
     private const long RestTime = 12 * Second;
     private const long RestTimeout = 200 * Second;
@@ -96,7 +96,7 @@ internal sealed class RestartWorkload(SimulationRun run) : ServingWorkload(run)
             case "hang": LastingSteps.PowerOff(host, PowerStatus.On); break;
             case "kill": host.Crash(); break;
             case "boot": LastingSteps.Boot(host); break;
-            case "standby" when Run.Await(RestTime, () => host.Node is { Resources.IsPrimary: true } && _restart is not { IsPending: true }):
+            case "standby" when Run.Await(RestTime, () => CanTakeCommand(host)):
                 host.SubmitOperatorCommand(new Operation.Standby(host.Id, IsOn: true));
                 break;
             case "cut" or "split" or "join": SetCut(host, kind); break;
@@ -110,6 +110,9 @@ internal sealed class RestartWorkload(SimulationRun run) : ServingWorkload(run)
 
         foreach (var each in Hosts) Run.Witness?.SetReachable(each.NodeIndex, _isWitnessUp && !_cutFromWitness.GetValueOrDefault(each));
     }
+
+    private bool CanTakeCommand(SimulatedHost host) =>
+        host.Node is { Resources.IsPrimary: true } && _restart is not { IsPending: true, BeganAt: not null };
 
     /// <summary>A split leaves the host its connection to the witness, and a cut does not.</summary>
     private void SetCut(SimulatedHost host, string kind)
