@@ -15,7 +15,7 @@ namespace Membership.Node;
 /// </remarks>
 public static class InheritancePage
 {
-    /// <summary>The size of the page. The record of the largest cluster takes a tenth of it, without the settings of wrong devices.</summary>
+    /// <summary>The size of the page. The largest cluster needs a tenth of it, and the settings of any wrong fence devices.</summary>
     public const int Bytes = 64 * 1024;
 
     private const int Format = 1;
@@ -50,7 +50,8 @@ public static class InheritancePage
 
     internal static (Inheritance Inheritance, Instant EndedAt) Read(ReadOnlySpan<byte> page, HostClock clock)
     {
-        if (page.Length != Bytes || BinaryPrimitives.ReadInt32LittleEndian(page[FormatOffset..]) != Format) return (Inheritance.None, default);
+        if (page.Length != Bytes || BinaryPrimitives.ReadInt32LittleEndian(page[FormatOffset..]) != Format)
+            return (Inheritance.None, default);
         var reader = new StateReader(GetRecord(page));
         var inheritance = Inheritance.Read(ref reader, clock);
         var endedAt = clock.ToInstant(BinaryPrimitives.ReadInt64LittleEndian(page[TimeOffset..]));

@@ -19,6 +19,10 @@ public sealed partial class MembershipNode
     /// <summary>True if a daemon has announced a restart that is not over yet.</summary>
     public bool IsAnyDaemonRestarting => _resources.Failover.RestartingNodes.Count > 0;
 
+    /// <summary>True if the last primary view has ended while another daemon was restarting.</summary>
+    public bool LacksRestartingVote =>
+        !Resources.IsPrimary && Resources.ViewEndedAt != default && _resources.Failover.RestartingNodes.Any(node => node != Self);
+
     /// <summary>Returns false once waiting for <see cref="RestartAcknowledgedUntil"/> would only use up the grace.</summary>
     /// <remarks>The lease bridges the witness's decision about a new view.</remarks>
     public bool CanRestartBeAcknowledged(Instant now) =>

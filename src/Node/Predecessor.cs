@@ -21,7 +21,7 @@ public readonly record struct Predecessor(ReadOnlyMemory<byte> Page, ReadOnlyMem
     /// have served without this one (I114).
     /// </remarks>
     /// <param name="now">The start of the new daemon.</param>
-    /// <param name="needsMajority">No partition without a majority of all votes is quorate, so waiting for all nodes protects nothing.</param>
+    /// <param name="needsMajority">Every quorum is a majority of all votes, so waiting for all nodes protects nothing.</param>
     public (Inheritance Inherited, Instant EndedAt) Inherit(Instant now, bool needsMajority)
     {
         if (!InheritancePage.IsFromBoot(Page.Span, BootId.Span)) return (Inheritance.None, now);

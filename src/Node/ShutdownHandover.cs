@@ -71,6 +71,7 @@ public sealed class ShutdownHandover(MembershipNode node, IHandoverHost host, Sh
         Releasing,
         VotingQuietly,
         Voting,
+        AwaitingRestart,
         Storing,
         Departing,
         RecordingDepartures,
@@ -106,12 +107,16 @@ public sealed class ShutdownHandover(MembershipNode node, IHandoverHost host, Sh
             Step.Releasing when node.HasReleasedResources => Step.VotingQuietly,
             Step.Releasing when _release.HasPassed(elapsed, host.IsKeeperResponding, ReleaseDeadline.HasFailedStop(node.Resources)) =>
                 Report(HandoverEvent.ResourcesNotReleased, Step.VotingQuietly),
-            Step.VotingQuietly or Step.Voting when !node.IsVoteNeeded(now) => Step.Storing,
+            Step.VotingQuietly or Step.Voting when !node.IsVoteNeeded(now) => Step.AwaitingRestart,
             Step.VotingQuietly when elapsed >= QuietVoteTime => Report(HandoverEvent.StayingForQuorum, Step.Voting),
 
             // The stops may begin only after another daemon's restart lease.
             Step.Voting when elapsed >= _release.Longest + (2 * CertainRestartLease) =>
                 Report(HandoverEvent.LeavingDespiteResources, Step.Storing),
+
+            // A node that leaves without quorum cannot announce its departure, and would be fenced.
+            Step.AwaitingRestart when kind != ShutdownKind.ForGood || !node.LacksRestartingVote
+                || now >= node.Resources.ViewEndedAt + CertainRestartLease => Step.Storing,
 
             // A later quorum may have only this disk to show that the grants have ended. Without it, that quorum waits for their nodes.
             Step.Storing when node.Replication.IsFullyPersisted || elapsed >= AcknowledgementTimeout =>

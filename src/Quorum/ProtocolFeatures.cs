@@ -9,7 +9,7 @@ public static class ProtocolFeatures
     /// <summary>The keepers prevent every start of an exclusive unit that the cluster has not allowed.</summary>
     public const uint UnitGates = ProtocolVersions.V8;
 
-    /// <summary>A restarted daemon reports the last primary view of its predecessor, so frozen processes on other nodes can resume.</summary>
+    /// <summary>A daemon reports its predecessor's last primary view, so frozen processes on other nodes can resume.</summary>
     public const uint InheritedViews = ProtocolVersions.V8;
 
     /// <summary>A service is exclusive by default if the cluster can prove that each of its nodes is down.</summary>

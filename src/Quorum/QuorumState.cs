@@ -162,7 +162,7 @@ public sealed record QuorumState(
         return IsQuorate && remaining < Needed;
     }
 
-    /// <summary>True if neither the mode nor an earlier configuration lets a partition be quorate with less than half of all votes.</summary>
+    /// <summary>True unless the mode or an earlier configuration lets a partition be quorate with under half of all votes.</summary>
     public bool NeedsMajority { get; init; }
 
     /// <summary>Returns true if all votes except those of the given nodes, and any further ones, make a quorum.</summary>

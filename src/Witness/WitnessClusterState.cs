@@ -397,8 +397,8 @@ public sealed class WitnessClusterState
         }
 
         _outstandingGrants.RemoveAll(response => response.Node == node && response.Ring == report.Ring);
-        _outstandingGrants.Add(
-            new OutstandingGrant(node, report.Ring, [.. report.Members.Select(member => member.Identity)], until) { IsKept = IsKept(report) });
+        ViewMember[] members = [.. report.Members.Select(member => member.Identity)];
+        _outstandingGrants.Add(new OutstandingGrant(node, report.Ring, members, until) { IsKept = IsKept(report) });
     }
 
     private static bool IsKept(WitnessNodeReport report) => report is { KeepsGrant: true, Members.Count: 1 };

@@ -72,7 +72,7 @@ public sealed record WitnessNodeReport(
     /// <summary>The node's rank. A node states none if a tie-breaker is configured.</summary>
     public NodeRank Rank { get; init; }
 
-    /// <summary>True if the node's resources rely on the grant that it has had alone, also after the daemon that got it has ended.</summary>
+    /// <summary>True if the node's resources rely on the grant that it has had alone, across a restart of its daemon.</summary>
     public bool KeepsGrant { get; init; }
 }
 

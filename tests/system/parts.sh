@@ -198,7 +198,7 @@ run_lab_part() {
 system_lab() { run_lab_part lab; }
 
 # Each cable and each path of a pair, of a pair with a witness and of three nodes, compared with mbr whatif. The tables appear
-# in .build/ties.
+# in .build/ties. Also the restart of a daemon whose peer is absent.
 system_ties() { run_lab_part ties; }
 
 # Virtual IPs while systemd-networkd or NetworkManager removes and restores the host's own addresses.

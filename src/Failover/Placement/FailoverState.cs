@@ -218,7 +218,7 @@ public sealed record FailoverState(
     /// <summary>What this daemon passes on to the next one on its host.</summary>
     public Inheritance Inheritance { get; init; } = Inheritance.None;
 
-    /// <summary>The witness must keep this node's grant, because the keeper has, or is about to get, a lease that outlasts a daemon.</summary>
+    /// <summary>The witness must keep this node's grant, because the keeper has or gets a lease that outlasts a daemon.</summary>
     public bool KeepsWitnessGrant { get; init; }
 
     /// <summary>This node's rank in a tie, from its own knowledge.</summary>

@@ -4,7 +4,7 @@ using Membership.Quorum;
 
 namespace Membership.Failover;
 
-/// <summary>What a daemon knows only in its memory, and passes on to the next one on its host (docs/internals/daemon-restarts.md).</summary>
+/// <summary>What a daemon knows only in its memory, and passes on to its successor (docs/internals/daemon-restarts.md).</summary>
 public sealed record Inheritance
 {
     /// <summary>Nothing is known.</summary>

@@ -5,7 +5,7 @@ using Membership.Node;
 
 namespace Membership.Daemon.Keeper;
 
-/// <summary>Maps the file that holds the <see cref="InheritancePage"/>, so that no update waits for the disk or is lost in a crash.</summary>
+/// <summary>Maps the file of the <see cref="InheritancePage"/>, so that no update waits for the disk or is lost in a crash.</summary>
 internal sealed unsafe class InheritanceStore : IDisposable
 {
     /// <summary>The name of the file in the keeper directory.</summary>

@@ -33,7 +33,9 @@ internal sealed record Ending(string Fenced, string Running, IReadOnlyDictionary
 
     /// <summary>Returns what allows that difference. Some circumstances allow only further stops.</summary>
     public Excuse FindExcuse(Ending plain) =>
-        Excuse is Excuse.LastManWitness or Excuse.EarlierProtocol && (Fenced, Running) != (plain.Fenced, plain.Running) ? Excuse.None : Excuse;
+        Excuse is Excuse.LastManWitness or Excuse.EarlierProtocol && (Fenced, Running) != (plain.Fenced, plain.Running)
+            ? Excuse.None
+            : Excuse;
 
     public override string ToString() =>
         $"fenced [{Fenced}], running [{Running}], starts [{string.Join(' ', Starts.Select(static each => $"{each.Key}={each.Value}"))}]";

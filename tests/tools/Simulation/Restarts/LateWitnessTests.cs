@@ -1,6 +1,7 @@
 using Membership.Failover;
 using Membership.Quorum;
 using Membership.Simulation.Maintenance;
+using Membership.Simulation.Runs;
 using Xunit;
 
 namespace Membership.Simulation.Restarts;
@@ -11,7 +12,7 @@ public sealed class LateWitnessTests
     private readonly MaintainedCluster _cluster = new(QuorumSetup.Majority, hasFenceDevices: false, null, static options => options with
     {
         NodeCount = 4,
-        Quorum = Runs.QuorumModes.Majority(4) with { Witness = WitnessAlgorithm.FiftyFiftySplit, WitnessVotes = 1, WitnessName = "witness" },
+        Quorum = QuorumModes.Majority(4) with { Witness = WitnessAlgorithm.FiftyFiftySplit, WitnessVotes = 1, WitnessName = "witness" },
         Resources = [new("job", "process", "{}") { Exclusive = true }],
     });
 

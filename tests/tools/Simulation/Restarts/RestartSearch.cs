@@ -23,7 +23,7 @@ internal sealed class RestartSearch(Plan template, Action<string> log)
 
     public int FailuresMax { get; init; } = 100;
 
-    /// <summary>Returns how a plan with a restart differs from that plan without, and what allows that. Null if it does not differ.</summary>
+    /// <summary>Returns the difference that a restart has made and what allows it, or null if there is none.</summary>
     public static (string Difference, Excuse Excuse)? Compare(RunResult plain, RunResult restarted) =>
         restarted.Violation is { } violation ? ($"{violation.Id}: {violation.Description}", Excuse.None)
         : restarted.Ending is { } ending && plain.Ending is { } expected && ending.FindDifference(expected) is { } difference
@@ -31,8 +31,10 @@ internal sealed class RestartSearch(Plan template, Action<string> log)
             : null;
 
     /// <summary>Returns the plan without its restart.</summary>
-    public static Plan RemoveRestart(Plan plan) =>
-        plan with { Settings = plan.Settings.Where(static each => !each.Key.StartsWith("restart-", StringComparison.Ordinal)).ToDictionary() };
+    public static Plan RemoveRestart(Plan plan) => plan with
+    {
+        Settings = plan.Settings.Where(static each => !each.Key.StartsWith("restart-", StringComparison.Ordinal)).ToDictionary(),
+    };
 
     /// <summary>Compares runs until there have been so many pairs, or too many failures. Then logs a summary.</summary>
     public void Run(IEnumerable<ulong> seeds, int pairs, int jobs)
@@ -72,9 +74,10 @@ internal sealed class RestartSearch(Plan template, Action<string> log)
         if (plain.Violation is { } violation) Fail($"{violation.Id}: {violation.Description}", plain);
         if (plain.Violation is not null || plain.Ending is null) return;
         var (random, mode) = (SeededRandom.Named(seed, "restarts"), plain.Plan.Settings.GetValueOrDefault("quorum", "majority"));
+        var nodes = QuorumModes.All.First(each => each.Name == mode).Sizes[0];
         for (var i = 0; i < RestartsPerPlan; i++)
         {
-            var restarted = SimulationRun.Execute(InsertRestart(plain.Plan, QuorumModes.All.First(each => each.Name == mode).Sizes[0], random));
+            var restarted = SimulationRun.Execute(InsertRestart(plain.Plan, nodes, random));
             if (restarted.Ending is { HasRestarted: true } && Interlocked.Increment(ref _pairs) % 1000 == 0) log($"{_pairs} pairs");
             if (Compare(plain, restarted) is not var (difference, excuse)) continue;
             if (excuse == Excuse.None) Fail(difference, restarted);

@@ -28,6 +28,7 @@ public sealed class RestartTests(ITestOutputHelper output)
     [InlineData(Witness, "witness-off node=1;power-loss node=2", "1 2")]
     [InlineData("proof none", "stop node=3", "2 10")]
     [InlineData("proof none", "stop node=3", "1 10")]
+    [InlineData("quorum weighted;votes.2 3;slow-stops yes", "stop node=1", "2 0.02")]
     [InlineData("quorum downscale", "power-loss node=1", "3 -0.5")]
     [InlineData("quorum last-man-standing;wait-for-all yes", "power-loss node=1", "3 -1.8")]
     public void Restart_changes_nothing(string settings, string steps, string restart) => Assert.Null(Compare(settings, steps, restart));

@@ -23,7 +23,7 @@ internal sealed class RestartWorkload(SimulationRun run) : ServingWorkload(run)
     /// <summary>The time in which the nodes notice a fault, and the witness decides.</summary>
     private const long DetectionTime = 3 * Second / 2;
 
-    /// <summary>The time from the start of a daemon until it is in a primary view, and a witness's grant to its predecessor has ended.</summary>
+    /// <summary>The time from the start of a daemon until it has joined, and a witness's grant to its predecessor has ended.</summary>
     private const long JoinTime = 3 * Second;
 
     private const long RestTime = 12 * Second;
@@ -133,7 +133,7 @@ internal sealed class RestartWorkload(SimulationRun run) : ServingWorkload(run)
         {
             Run.Advance(Second / 2);
             var next = string.Join(';', Hosts.Select(static host =>
-                $"{host.DaemonGeneration} {host.IsRunning} {host.InstalledViewCount} {host.Node?.Quorum.IsQuorate} {host.ResourceStartCount}"));
+                (host.DaemonGeneration, host.IsRunning, host.InstalledViewCount, host.Node?.Quorum.IsQuorate, host.ResourceStartCount)));
             if (next != state || _restart is { IsPending: true } || Hosts.Any(IsWaiting)) (changedAt, state) = (World.Now, next);
         }
     }
