@@ -30,6 +30,9 @@ public static class ProtocolFeatures
     /// <summary>The copy with the longest log is promoted, and a restarted one waits for a peer that <c>min_in_sync</c> needs.</summary>
     public const uint LongestLog = ProtocolVersions.V8;
 
+    /// <summary>The retries of a resource that has failed everywhere leave its group's disk, and the processes on it, alone.</summary>
+    public const uint UndisturbedRepairs = ProtocolVersions.V8;
+
     /// <summary>A move of a primary ends if it cannot be carried out.</summary>
     public const uint FailedMovesEnd = ProtocolVersions.V8;
 

@@ -1,6 +1,7 @@
 using System.Threading.Channels;
 using Membership.Keeper.Balancing;
 using Membership.Keeper.Copies;
+using Membership.Keeper.Mounts;
 using Membership.Keeper.Output;
 using Membership.Keeper.Resources;
 using Membership.Keeper.Runs;
@@ -29,6 +30,7 @@ internal sealed class HeldResources
     private readonly TypeMessageRelay _relay;
     private readonly ScanResponder _scans;
     private readonly UnmanagedCopyStopper _unmanaged;
+    private readonly ForeignUsers _foreignUsers;
     private volatile bool _hasAdopted;   // Until then, anything may be running.
     private TaskCompletionSource? _mayLeave;   // Non-null once a permanent shutdown has begun.
 
@@ -38,6 +40,7 @@ internal sealed class HeldResources
         (_factory, _balancers) = (new ResourceFactory(services, types), types.OfType<BalancerType>().Single());
         _driver = new SupervisorDriver(stateFile, _daemon, services.Lease, services.Log, _balancers.SetHeldResources);
         _unmanaged = new UnmanagedCopyStopper(_factory, services.Log);
+        _foreignUsers = new ForeignUsers(ListOwnProcesses, services.Time);
         _relay = new TypeMessageRelay(_daemon, services, _balancers);
         _scans = new ScanResponder(
             _daemon, _driver, new UnmanagedResourceScanner(types, services.ProbeWarnings), _unmanaged, _relay.ListWarnings);
@@ -236,6 +239,17 @@ internal sealed class HeldResources
         }
     }
 
+    private HashSet<int> ListOwnProcesses()
+    {
+        List<RunExecutor> executors;
+        lock (_daemon.Gate) executors = [.. _driver.Executors];
+        return
+        [
+            .. executors.SelectMany(static each => each.ListCgroups()).SelectMany(static group => group.ListProcessIds()),
+            .. _factory.GetFamilyOfAllRuns().ListRunning().Select(static process => process.Id),
+        ];
+    }
+
     /// <summary>Sends the watchdog status, but only to the daemon that requested it. Another daemon may not understand the event.</summary>
     private void SendWatchdogStatus(KeeperEvent.WatchdogStatus status, ChannelWriter<KeeperEvent> requester)
     {
@@ -271,6 +285,7 @@ internal sealed class HeldResources
             Command = command,
             Output = output,
             CheckMountAt = CheckMountAt,
+            ForeignUsers = _foreignUsers,
             Waiver = run.Descriptor.StopsByProgram && resource is not (IRoleCopy or RoleRun)
                 ? new StopWaiver(_scans.ProbeAsync, _factory.GetFamily(started), _services.Time)
                 : null,

@@ -38,6 +38,7 @@ internal sealed record StoredRun(
             ExpiryPolicy = run.ExpiryPolicy,
             ExternalStopLimitMs = run.ExternalStopLimitMs,
             AwaitsClaims = run.AwaitsClaims,
+            AwaitsIdleDisk = run.AwaitsIdleDisk,
             StartedAs = run.StartedAs,
         };
 

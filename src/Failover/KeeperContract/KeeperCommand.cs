@@ -115,6 +115,10 @@ public abstract partial record KeeperCommand
         [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
         public IReadOnlyList<string>? MountPoints { get; init; }
 
+        /// <summary>The start waits while a process that the cluster did not start uses one of these mounts. Null for no wait.</summary>
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+        public IReadOnlyList<string>? IdleMountPoints { get; init; }
+
         /// <summary>The resource already runs, possibly without its mounts. It is taken over all the same, so that it can stop.</summary>
         [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
         public bool MayLackMounts { get; init; }

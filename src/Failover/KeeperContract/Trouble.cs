@@ -34,4 +34,8 @@ public enum Trouble : byte
     /// <summary>The start waits while a router outside the cluster serves the address. The grant stays, and the followers stop.</summary>
     [JsonStringEnumMemberName("backup")]
     Backup = 7,
+
+    /// <summary>The start waits, because of <see cref="KeeperCommand.Start.IdleMountPoints"/>. Nothing has been started.</summary>
+    [JsonStringEnumMemberName("disk-in-use")]
+    DiskInUse = 8,
 }

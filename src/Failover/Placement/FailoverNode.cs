@@ -624,7 +624,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
             if (instance.MayFailBack)
                 yield return (new Operation.FailbackDue(instance.Name, grant.StartNumber), instance.Spec.FailbackAfter);
 
-            if (instance.IsUnproven)
+            if (instance.IsUnproven || instance.IsUnderRepair)
                 yield return (new Operation.StayedUp(instance.Name, grant.StartNumber), instance.Spec.ProvenAfter);
             // Unrelated failures must not add up over months.
             if (instance.HasFailures)

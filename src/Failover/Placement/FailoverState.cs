@@ -114,6 +114,9 @@ public sealed record ResourceStatus(
     /// <summary>The last stop that the cluster decided on; null if there was none since all nodes last started.</summary>
     public RecordedStop? LastStop { get; init; }
 
+    /// <summary>For a resource that has failed everywhere and is down, the node on which its disk stays for a repair.</summary>
+    public NodeId? RepairNode { get; init; }
+
     /// <summary>The node on which a hold keeps the resource and what it depends on; null if there is none.</summary>
     public NodeId? HeldOn { get; init; }
 

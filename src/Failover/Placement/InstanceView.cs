@@ -28,6 +28,9 @@ internal readonly record struct InstanceView(string Name, ResourceSpec Spec, ulo
     /// <summary>The instance has no target because of its failures.</summary>
     public bool HasFailedEverywhere { get; init; }
 
+    /// <summary>The instance has failed everywhere, and an operator may be repairing it on its group's disk.</summary>
+    public bool IsUnderRepair { get; init; }
+
     /// <summary>The instance runs on this node, and a node that it prefers could run it after the failback delay.</summary>
     public bool MayFailBack { get; init; }
 

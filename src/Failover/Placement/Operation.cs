@@ -217,7 +217,7 @@ public abstract partial record Operation
     /// <param name="StartNumber">The instance's latest start number. The confirmation applies to no later start.</param>
     public sealed record ConfirmStopped(string Name, NodeId Node, ulong StartNumber) : Operation;
 
-    /// <summary>A new follower has run for one check interval.</summary>
+    /// <summary>A follower that is new or had failed everywhere has run for one check interval.</summary>
     public sealed record StayedUp(string Name, ulong StartNumber) : Operation;
 
     /// <summary>The health check in these settings has passed on the sender's host, which runs the instance.</summary>

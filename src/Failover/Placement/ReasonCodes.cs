@@ -60,6 +60,7 @@ public static class ReasonCodes
     public const string StatusUnknown = "status-unknown";
     public const string ExternalRestart = "external-restart";
     public const string ForeignMaster = "foreign-master";
+    public const string DiskInUse = "disk-in-use";
     public const string FailedAndStopping = "failed-and-stopping";
     public const string StopFailed = "stop-failed";
     public const string HeldCheckFails = "held-check-fails";

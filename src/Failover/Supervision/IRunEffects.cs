@@ -36,6 +36,9 @@ public interface IRunEffects
     /// <summary>Results in <see cref="RunEvent.ClaimsResolved"/>. Only <see cref="Kill"/> cancels it.</summary>
     void BeginResolveClaims();
 
+    /// <summary>Results in <see cref="RunEvent.DiskChecked"/>. Nothing cancels it, and the end of the run does not wait for it.</summary>
+    void BeginCheckDisk();
+
     /// <summary>Results in <see cref="RunEvent.Started"/>. Claims that are still unknown are then resolved in the background.</summary>
     void BeginStart();
 

@@ -67,6 +67,7 @@ public sealed partial class Run
         if (IsStopRequested) return;
         _stopRequest = request;
         if (IsActive) Interrupt(request, HasActionInProgress);
+        else if (Phase is RunPhase.AwaitingIdleDisk) EndUntouched(request);
         else if (Phase is RunPhase.AwaitingStopCommand) Stop(request with { Failure = Cause.Failure, Reason = Cause.Reason });
     }
 
@@ -102,7 +103,7 @@ public sealed partial class Run
         else AttemptStop();
     }
 
-    /// <summary>Ends a run without accepted claims. Its stop action might stop what belongs to another resource.</summary>
+    /// <summary>Ends a run that has started nothing. Its stop action might stop what belongs to another resource or to an operator.</summary>
     private void EndUntouched(StopCause cause)
     {
         EnterStopping(_stopRequest ?? cause);

@@ -21,6 +21,7 @@ public sealed partial class Run
     private enum RunTimer
     {
         RestartDelay,
+        DiskCheck,
         CheckRetry,
         SlowStop,
         StopTimeout,
@@ -75,6 +76,7 @@ public sealed partial class Run
         if (_isAdopted)
         {
             if (Record.AwaitsClaims) EndUntouched(ClaimsNotAccepted);
+            else if (Record.AwaitsIdleDisk) EndUntouched(DiskWaitEnded);
             else Start();
             return;
         }
@@ -85,6 +87,7 @@ public sealed partial class Run
             Enter(RunPhase.ResolvingClaims);
             Resource.BeginResolveClaims();
         }
+        else if (Record.AwaitsIdleDisk) AwaitIdleDisk();
         else if (_stopRequest is { } request) Stop(request);
         else Start();
     }
@@ -100,6 +103,8 @@ public sealed partial class Run
             case (_, RunEvent.Exited exited): OnExited(exited); break;
             case (_, RunEvent.FreezeVerified freeze): OnFreezeVerified(freeze.HasEscapedProcesses); break;
             case (RunPhase.ResolvingClaims, RunEvent.ActionFailed failed): EndUntouched(ToCause(failed)); break;
+            case (RunPhase.AwaitingIdleDisk, RunEvent.DiskChecked check): OnDiskChecked(check.Obstacle); break;
+            case (_, RunEvent.DiskChecked): break;
             case (RunPhase.Starting, RunEvent.WaitsAsBackup backup): ReportProblem(Trouble.Backup, backup.Reason); break;
             case (_, RunEvent.WaitsAsBackup): break;
             case (RunPhase.Cancelling, _): OnCancelled(); break;
@@ -125,6 +130,7 @@ public sealed partial class Run
         switch (kind)
         {
             case RunTimer.RestartDelay: break;
+            case RunTimer.DiskCheck: Resource.BeginCheckDisk(); break;
             case RunTimer.CheckRetry: Check(); break;
             case RunTimer.SlowStop: OnSlowStop(); break;
             case RunTimer.StopTimeout: OnStopTimeout(); break;

@@ -13,6 +13,10 @@ public abstract record RunEvent
     /// <summary>The host has identified what the resource occupies.</summary>
     public sealed record ClaimsResolved(IReadOnlyList<ResourceClaim> Claims) : RunEvent;
 
+    /// <summary>The host has looked for processes on the resource's disk that the cluster did not start.</summary>
+    /// <param name="Obstacle">Names them, or says why they are unknown. Null if there are none.</param>
+    public sealed record DiskChecked(string? Obstacle) : RunEvent;
+
     /// <summary>The start action waits, because a router outside the cluster is the master.</summary>
     public sealed record WaitsAsBackup(string Reason) : RunEvent;
 

@@ -12,6 +12,9 @@ public enum RunPhase
     /// <summary>The host finds out what the resource would occupy. If the cluster has accepted that, the run waits again.</summary>
     ResolvingClaims,
 
+    /// <summary>The host looks for foreign processes on the disk. If its first look finds none, the run is saved again.</summary>
+    AwaitingIdleDisk,
+
     /// <summary>The start action or the adoption is in progress.</summary>
     Starting,
 

@@ -26,6 +26,10 @@ public record RunRecord(string Name, [property: JsonPropertyName("hold")] ulong 
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool AwaitsClaims { get; init; }
 
+    /// <summary>The disk has not been found unused yet, so nothing has been started or adopted.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool AwaitsIdleDisk { get; init; }
+
     /// <summary>The name and number that the resource's processes and files carry, if it has been renamed since its start.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public RunIdentity? StartedAs { get; init; }

@@ -71,7 +71,8 @@ public sealed partial class Supervisor
     {
         foreach (var older in Runs.Where(run => run.Record.Name == start.Name)) older.RequestStop("was replaced by a newer start");
         var record = new RunRecord(
-            start.Name, start.StartNumber, start.Type, start.Settings, start.StopTimeoutMs, RunState.Starting, start.Exclusive);
+            start.Name, start.StartNumber, start.Type, start.Settings, start.StopTimeoutMs, RunState.Starting, start.Exclusive)
+        { AwaitsIdleDisk = start.IdleMountPoints is not null };
         if (FindObstacle(start) is { } obstacle) Reject(record, obstacle, leaseEnded: false);
         else if (!now.HasLeaseSince(start.Breaks ?? now.ExpiryCount)) Reject(record, NoLease, leaseEnded: true);
         else return new Run(_context, record, now.ExpiryCount, start.Claims);

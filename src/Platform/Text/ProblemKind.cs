@@ -87,7 +87,8 @@ public sealed record ProblemKind(string Name, IReadOnlyList<ProblemSeverity> Lev
         "A service has failed before. This is a warning if it failed a health check, has failed three times, or has exceeded its "
         + "restart limit on some node, unless it is stopped or on hold. A service that keeps crashing is a warning between its "
         + "crashes, too. The failures are cleared once it has run for ten minutes.",
-        "Fix the cause, then run `mbr resource clear NAME`.");
+        "Fix the cause, then run `mbr resource clear NAME`. Stop a service before you "
+        + "[repair its data](resources.md#repair-a-service-on-a-disk).");
 
     public static readonly ProblemKind ResourceStopped = Define("resource-stopped", [Note], Harm.None,
         "An operator stopped a service.", "Run `mbr resource start NAME`.");

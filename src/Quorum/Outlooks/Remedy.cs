@@ -16,6 +16,9 @@ public enum RemedyKind
     /// <summary>Remove the cause of a resource's failures on a node, and clear them.</summary>
     RepairResource,
 
+    /// <summary>Let the processes finish that keep a retry waiting, because they use the resource's disk.</summary>
+    FreeDisk,
+
     /// <summary>Supply what a node lacks for a resource, such as its unit or a carrier.</summary>
     PrepareNode,
 
@@ -44,6 +47,7 @@ public enum RemedyKind
     MakeRoom,
     ResolveConflict,
     StopCopy,
+    IgnoreDiskUsers,
     Fence,
     SkipProbe,
     ConfirmStopped,

@@ -45,6 +45,11 @@ internal static class ResourceSpecParser
             "unit" => spec with { Type = "systemd", Settings = $$"""{"unit":"{{value}}"}""" },
             "device" =>
                 spec with { Type = "mount", Settings = $$"""{"device":"{{value.Split(':')[0]}}","at":"{{value.Split(':')[1]}}"}""" },
+            "filesystem" => spec with
+            {
+                Type = "ocf",
+                Settings = $$$"""{"agent":"heartbeat:Filesystem","parameters":{"device":"/dev/a","directory":"{{{value}}}"}}""",
+            },
             "run" => spec with { Settings = $$"""{"command":["/bin/{{value}}"]}""" },
             "unmonitored" => spec with { Type = "script", Settings = $$"""{"script":"{{value}}","monitor":false}""" },
             "hook" => spec with { Type = "hook", Settings = $$"""{"started":["/bin/{{value}}"]}""" },

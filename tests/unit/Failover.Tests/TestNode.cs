@@ -26,6 +26,8 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects, IKeeperL
     private readonly HashSet<string> _resourcesOnHold = [];
     private readonly Dictionary<string, Trouble> _troublesOnHold = [];   // what the keeper acts on after the release
     private readonly HashSet<string> _handStartedCopies = [];
+    private readonly HashSet<string> _mountsInUse = [];   // by a process that the cluster did not start
+    private readonly HashSet<string> _waitingForDisk = [];
     private ActivityProbeResult? _delayedProbeResult;
     private PersistedTableState? _disk;
     private Instant _keeperLeaseExpiry;      // the lease expiry that the keeper last read
@@ -257,6 +259,17 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects, IKeeperL
         Settle();
     }
 
+    /// <summary>Starts a process on a file system outside the cluster.</summary>
+    public void UseMount(string mountPoint) => _mountsInUse.Add(mountPoint);
+
+    /// <summary>Ends that process, and with it the runs that have waited.</summary>
+    public void FreeMount(string mountPoint)
+    {
+        _mountsInUse.Remove(mountPoint);
+        foreach (var name in _waitingForDisk.ToArray())
+            ReportEnded(name, _heldResources[name].StartNumber, hasFailed: false, leaseEnded: false, "its disk is unused");
+    }
+
     /// <summary>Announces that the keeper is shutting down permanently.</summary>
     public void StopKeeper()
     {
@@ -457,6 +470,14 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects, IKeeperL
             return;
         }
 
+        if (start.IdleMountPoints?.FirstOrDefault(_mountsInUse.Contains) is { } used)
+        {
+            _heldResources[spec.Name] = (hold, false);
+            _waitingForDisk.Add(spec.Name);
+            ReportTrouble(spec.Name, Trouble.DiskInUse, $"{used} is in use by tar (7)");
+            return;
+        }
+
         _cluster.KeeperActionLog.Add($"{Id} starts {spec.Name}");
         if (spec.Exclusive && _cluster.Nodes.Find(other => other != this && other.HasProcess(spec.Name)) is { } owner)
             throw new InvalidOperationException(
@@ -574,6 +595,7 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects, IKeeperL
     private void ReportEnded(string name, ulong hold, bool hasFailed, bool leaseEnded, string reason, RunFailureKind? kind = null)
     {
         _heldResources.Remove(name);
+        _waitingForDisk.Remove(name);
         _resourcesOnHold.Remove(name);
         _troublesOnHold.Remove(name);
         Failover.OnEnded(new Operation.Ended(name, hold, hasFailed, leaseEnded, reason) { Failure = kind }, this);

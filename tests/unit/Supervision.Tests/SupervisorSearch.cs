@@ -55,6 +55,7 @@ internal sealed class SupervisorSearch(Random random)
         {
             TestAction.ResolveClaims or TestAction.Start or TestAction.Adopt => new RunEvent.ActionFailed(RunFailureKind.StartFailed, "no"),
             TestAction.Check => new RunEvent.Checked(new HealthCheckResult(Pick(Enum.GetValues<Health>()), "bad")),
+            TestAction.CheckDisk => new RunEvent.DiskChecked("in use"),
             TestAction.Stop => new RunEvent.StopFailed("busy"),
             TestAction.VerifyFreeze => new RunEvent.FreezeVerified(HasEscapedProcesses: true),
             _ => null,
@@ -86,6 +87,7 @@ internal sealed class SupervisorSearch(Random random)
         new(Pick("a", "b", "c"), ++_lastNumber, Pick("process", "mount"), CreateSettings(), 1000, PickExpiryCount(), Pick(true, false))
         {
             Claims = Pick<string[]?>(null, null, [TestResource.Claim.ToString()], []),
+            IdleMountPoints = Pick<string[]?>(null, null, ["/data"]),
         };
 
     private LeaseExpiryPolicy CreatePolicy() =>

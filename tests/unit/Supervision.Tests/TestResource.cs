@@ -29,6 +29,7 @@ internal sealed class TestService(KeeperCommand.Start start)
 internal enum TestAction
 {
     ResolveClaims,
+    CheckDisk,
     Start,
     Adopt,
     Wait,
@@ -45,6 +46,7 @@ internal sealed class TestResource(TestHost host, Run run, TestService service) 
     public static readonly ResourceClaim Claim = ResourceClaim.Of(ClaimKind.Definition, "test", "disk");
 
     private bool _isKilled;
+    private bool _wasDiskInUse;
 
     public Run Run => run;
 
@@ -77,11 +79,13 @@ internal sealed class TestResource(TestHost host, Run run, TestService service) 
     {
         Assert.True(Pending.Remove(action), $"{action} is not in progress");
         if (action is TestAction.Start) Service.IsAlive = !_isKilled;   // even a failed start may leave processes
+        _wasDiskInUse |= result is RunEvent.DiskChecked { Obstacle: not null };
         if (action is TestAction.Stop && result is null) Service.IsAlive = false;
         var isOnlyObserved = action is TestAction.Check && run is { Record.IsOnHold: true, Phase: < RunPhase.Cancelling };
         host.Report(run, result ?? action switch
         {
             TestAction.ResolveClaims => new RunEvent.ClaimsResolved([Claim]),
+            TestAction.CheckDisk => new RunEvent.DiskChecked(Obstacle: null),
             TestAction.Start or TestAction.Adopt => new RunEvent.Started(HasHealthCheck: true),
             TestAction.Wait => new RunEvent.CheckDue(),
             TestAction.Check => new RunEvent.Checked(HealthCheckResult.Healthy),
@@ -94,6 +98,8 @@ internal sealed class TestResource(TestHost host, Run run, TestService service) 
     }
 
     public void BeginResolveClaims() => Begin(TestAction.ResolveClaims);
+
+    public void BeginCheckDisk() => Begin(TestAction.CheckDisk);
 
     public void BeginStart()
     {
@@ -159,6 +165,7 @@ internal sealed class TestResource(TestHost host, Run run, TestService service) 
     private void Touch(TestAction action)
     {
         Assert.False(Service.Command.Claims is [], "a resource is touched although its claims were not accepted");
+        Assert.False(_wasDiskInUse, "a resource is touched although its disk was in use");
         host.Enqueue(() => Begin(action));
     }
 

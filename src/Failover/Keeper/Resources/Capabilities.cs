@@ -164,6 +164,13 @@ internal interface IFreezable
     bool HasEscapedProcesses();
 }
 
+/// <summary>A resource whose processes a service manager may have started, so that they do not descend from the keeper.</summary>
+internal interface IHasUnits
+{
+    /// <summary>The cgroups of its units, as far as they are known. Thread-safe.</summary>
+    IEnumerable<ControlGroup> UnitCgroups { get; }
+}
+
 /// <summary>A resource whose workload may be beyond the reach of the keeper, as a container is that a unit controls.</summary>
 internal interface IMayHaveExternalWorkload
 {

@@ -54,6 +54,9 @@ internal sealed class ResourceFactory(KeeperServices services, IReadOnlyList<IRe
     public ProcessFamily GetFamily(StoredRun record) =>
         new(GetMarkerVariable(record), leader: null, ControlGroup.Find(record.Group), services.Time);
 
+    /// <summary>Returns the processes that have the marker of any run of this keeper, all of which end alike.</summary>
+    public ProcessFamily GetFamilyOfAllRuns() => new(MarkerSuffix, leader: null, group: null, services.Time);
+
     /// <summary>Keeps reading the output of resources that an earlier keeper left running, which would otherwise block on it.</summary>
     private void DrainAbandonedOutput(IReadOnlyList<StoredRun> held)
     {
@@ -94,7 +97,9 @@ internal sealed class ResourceFactory(KeeperServices services, IReadOnlyList<IRe
     /// <summary>
     /// Returns the marker variable for a run. It includes the directory, because other keepers may use the same start numbers.
     /// </summary>
-    private string GetMarkerVariable(StoredRun record) => $"MEMBERSHIP_HOLD={record.StartNumber}@{services.Directory}";
+    private string MarkerSuffix => $"@{services.Directory}";
+
+    private string GetMarkerVariable(StoredRun record) => $"MEMBERSHIP_HOLD={record.StartNumber}{MarkerSuffix}";
 
     private ResourceOutputPipe OpenOutput(StoredRun record, OutputTail? tail = null) =>
         _folders.OpenLogged($"{record.StartNumber}", record.Name, tail);

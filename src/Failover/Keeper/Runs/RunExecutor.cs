@@ -49,6 +49,8 @@ internal sealed partial class RunExecutor(
     /// <summary>Has the resource that belongs at this mount point checked at once.</summary>
     public required Action<string> CheckMountAt { get; init; }
 
+    public required ForeignUsers ForeignUsers { get; init; }
+
     /// <summary>Returns the resource with the checks of a record.</summary>
     public required Func<IResource, StoredRun, Task<IResource>> ChangeChecks { get; init; }
 
@@ -87,6 +89,10 @@ internal sealed partial class RunExecutor(
             yield return new ScanWarning(current.Name, "check-overdue", overdue, "");
     }
 
+    /// <summary>Returns the cgroups that are known to hold the resource's processes.</summary>
+    public IEnumerable<ControlGroup> ListCgroups() => FindCgroups(_facts).Append(ControlGroup.Find(_facts.Group)).OfType<ControlGroup>()
+        .Concat(_resource.Find<IHasUnits>()?.UnitCgroups ?? []);
+
     public void AnnounceAddress()
     {
         if (!run.IsStopRequested) _address?.AnnounceAddress();
@@ -97,6 +103,9 @@ internal sealed partial class RunExecutor(
         _areClaimsResolved = true;
         return await ResolveClaimsAsync(_killed.Token);
     }));
+
+    public void BeginCheckDisk() =>
+        Launch(async () => Report(new RunEvent.DiskChecked(await ForeignUsers.DescribeAsync(Command?.IdleMountPoints ?? []))));
 
     public void BeginStart() => driver.Enqueue(() => Launch(async () =>
     {

@@ -14,7 +14,7 @@ namespace Membership.Keeper.Services;
 [SuppressMessage("Design", "CA1001", Justification = "The cancellation token source has no timer, so it holds nothing to free.")]
 internal abstract class ServiceResource
     : IResource, IMayRunBeforeStart, ISchedulesChecks, IChangesChecks, IContinuesProcesses, IHasOwnStopTimeout, ILimitsStop,
-        IExplainsSlowStop, IStopsUnmanaged, IAbandonable, IMayHaveExternalWorkload
+        IExplainsSlowStop, IStopsUnmanaged, IAbandonable, IMayHaveExternalWorkload, IHasUnits
 {
     /// <summary>The time that a stop command gets to clean up after the stop timeout has expired and the service was killed.</summary>
     private static readonly TimeSpan CleanupTimeout = TimeSpan.FromSeconds(10);
@@ -74,6 +74,8 @@ internal abstract class ServiceResource
     public bool RanBeforeStart { get; private set; }
 
     public bool HasPrerequisites => Service.IsInstalled;
+
+    public IEnumerable<ControlGroup> UnitCgroups => Units.Cgroups;
 
     protected abstract IServiceCommands Service { get; }
 

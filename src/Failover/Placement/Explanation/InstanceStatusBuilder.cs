@@ -57,6 +57,7 @@ internal sealed class InstanceStatusBuilder(
             Servers = record.Servers,
             LastStop = record.LastStop,
             HeldOn = record.HeldOn,
+            RepairNode = entry.IsRunning ? null : RepairRule.FindActiveRepair(catalog, entry),
             ProvenSettings = record.ProvenSettings,
             PinnedBy = _stops.Pins.GetValueOrDefault(entry)?.Name,
             RootCause = finding.AwaitedInstance,
@@ -176,6 +177,11 @@ internal sealed class InstanceStatusBuilder(
                 new(ReasonCodes.StopFailed, $"it failed to stop, and cannot start elsewhere until it has: {reason}"),
                 new Outlook.Needs(new Remedy(RemedyKind.RepairStop, node, name), new Remedy(RemedyKind.ConfirmStopped, node, name))),
             Trouble.Backup => new(ResourceState.Backup, node, new(ReasonCodes.ForeignMaster, reason), new Outlook.Idle()),
+            Trouble.DiskInUse when entry.Record.RepairNode is null =>
+                new(ResourceState.Starting, node, new(ReasonCodes.DiskInUse, reason), outlooks.ForStart(entry, grant)),
+            Trouble.DiskInUse => Finding.Blocked(
+                new(ReasonCodes.DiskInUse, $"its retry on node {node} waits, because {reason}"),
+                new Outlook.Needs(new Remedy(RemedyKind.FreeDisk, node, name), new Remedy(RemedyKind.IgnoreDiskUsers, node, name))),
             Trouble.CheckFailsOnHold => new(
                 ResourceState.Unknown, node, new(ReasonCodes.HeldCheckFails, $"it is on hold and fails its check: {reason}"),
                 new Outlook.Idle(Release(entry))),
@@ -197,6 +203,7 @@ internal sealed class InstanceStatusBuilder(
         if (wish.HasFailed)
         {
             NodeText text = $"{placed.Text}; it is retried after pauses that grow up to a minute";
+            if (RepairRule.FindActiveRepair(catalog, entry) is { } node) text = $"{text}, on node {node}, where its group's disk stays";
             return new Finding(ResourceState.Failed, null, placed with { Text = text }, ForObstacles(entry, copySet));
         }
 

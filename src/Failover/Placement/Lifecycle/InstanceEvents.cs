@@ -9,6 +9,7 @@ internal static class InstanceEvents
     public static void OnCommand(InstanceCatalog catalog, InstanceEntry entry, Operation.ResourceCommand command)
     {
         var record = entry.Record;
+        RepairRule.OnCommand(record, command);
         switch (command.Action)
         {
             case ResourceAction.Move:
@@ -105,10 +106,11 @@ internal static class InstanceEvents
         else entry.Record.Failures.Clear();
     }
 
-    /// <summary>Applies a retry. Only a critical follower that has worked before is worth another move of its group.</summary>
+    /// <summary>Applies a retry. Only a critical follower that has worked before moves its group again, and never with a disk.</summary>
     public static void OnRetry(InstanceCatalog catalog, InstanceEntry entry, Operation.ResetFailures retry)
     {
-        if (retry.MayMoveGroup && !entry.Instance.FailsAlone && !entry.Record.IsUnproven) entry.Record.Failures.Clear();
+        if (RepairRule.FindActiveRepair(catalog, entry) is { } node) entry.Record.Failures.Remove(node);
+        else if (retry.MayMoveGroup && !entry.Instance.FailsAlone && !entry.Record.IsUnproven) entry.Record.Failures.Clear();
         else OnResetFailures(catalog, entry);
     }
 
@@ -120,6 +122,9 @@ internal static class InstanceEvents
         if (record.MovedTo is { } moved && !nodes.IsMember(moved) && !nodes.IsRestarting(moved)
             && !entry.Activity.HasDoubt(moved, DoubtCause.LostGrant))
             record.MovedTo = null;
+
+        // A node without failures would draw the disk away from its repair.
+        if (RepairRule.FindActiveRepair(catalog, entry) is not null) return;
         foreach (var (node, failure) in record.Failures.ToArray())
         {
             if (nodes.IsMember(node) && nodes.Keepers[node].Incarnation != failure.Incarnation) record.Failures.Remove(node);

@@ -14,6 +14,7 @@ internal sealed class InstanceRecord
     private const int FailureKindsFlag = 8;
     private const int HeldOnFlag = 16;
     private const int ProvenSettingsFlag = 32;
+    private const int RepairNodeFlag = 64;
 
     /// <summary>An operator has stopped the instance.</summary>
     public bool IsStopped { get; set; }
@@ -39,6 +40,9 @@ internal sealed class InstanceRecord
     public Operation.Troubled? Trouble { get; set; }
 
     public SortedDictionary<NodeId, ResourceFailure> Failures { get; private init; } = [];
+
+    /// <summary>The node of its group's disk, from when it has failed everywhere until it stays up or an operator ends that.</summary>
+    public NodeId? RepairNode { get; set; }
 
     public ServerPool Servers { get; set; } = ServerPool.Empty;
 
@@ -81,10 +85,11 @@ internal sealed class InstanceRecord
         PlacedNumber = PlacedNumber,
         Trouble = Trouble,
         Failures = new(Failures),
+        RepairNode = RepairNode,
         Servers = Servers,
     };
 
-    /// <summary>Writes the record. The disk gets only the operator's intent.</summary>
+    /// <summary>Writes the record. The disk gets only the operator's intent, and the node of a repair.</summary>
     public void Write(StateWriter writer, bool isDurable)
     {
         var hasServers = Servers.HasContent(isDurable);
@@ -94,7 +99,9 @@ internal sealed class InstanceRecord
             || FencedFor is not null;
         var hasKinds = !isDurable && Failures.Values.Any(static failure => failure.Kind is not null);
         writer.WriteByte((byte)((IsStopped ? StoppedFlag : 0) | (hasServers ? ServersFlag : 0) | (hasMore ? StopRuleFlag : 0)
-            | (hasKinds ? FailureKindsFlag : 0) | (HeldOn is null ? 0 : HeldOnFlag) | (ProvenSettings is null ? 0 : ProvenSettingsFlag)));
+            | (hasKinds ? FailureKindsFlag : 0) | (HeldOn is null ? 0 : HeldOnFlag) | (ProvenSettings is null ? 0 : ProvenSettingsFlag)
+            | (RepairNode is null ? 0 : RepairNodeFlag)));
+        if (RepairNode is { } repair) writer.WriteNodeId(repair);
         if (HeldOn is { } held) writer.WriteNodeId(held);
         if (ProvenSettings is { } proven) writer.WriteString(proven);
         if (hasMore) WriteStopRuleFields(writer, lastStop, abandoned);
@@ -120,8 +127,10 @@ internal sealed class InstanceRecord
     public static InstanceRecord Read(ref StateReader reader, bool isDurable)
     {
         var flags = reader.ReadByte();
-        if (flags > (StoppedFlag | ServersFlag | StopRuleFlag | FailureKindsFlag | HeldOnFlag | ProvenSettingsFlag)) reader.MarkFailed();
+        if (flags > (StoppedFlag | ServersFlag | StopRuleFlag | FailureKindsFlag | HeldOnFlag | ProvenSettingsFlag | RepairNodeFlag))
+            reader.MarkFailed();
         var record = new InstanceRecord { IsStopped = (flags & StoppedFlag) != 0 };
+        if ((flags & RepairNodeFlag) != 0) record.RepairNode = reader.ReadNodeId();
         if ((flags & HeldOnFlag) != 0) record.HeldOn = reader.ReadNodeId();
         if ((flags & ProvenSettingsFlag) != 0) record.ProvenSettings = reader.ReadString();
         if ((flags & StopRuleFlag) != 0) record.ReadStopRuleFields(ref reader);

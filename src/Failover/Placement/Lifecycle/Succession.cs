@@ -163,6 +163,7 @@ internal sealed class Succession
         var (record, earlier) = (renamed.Record, former.Record);
         (record.IsStopped, record.MovedTo, record.IsUnproven) = (earlier.IsStopped, earlier.MovedTo, earlier.IsUnproven);
         record.HeldOn = earlier.HeldOn;
+        record.RepairNode = earlier.RepairNode;
         record.ProvenSettings = earlier.ProvenSettings;
 
         // After two renames in a row, the service may still be running under the first name.

@@ -61,6 +61,8 @@ internal sealed class Transitions
         HoldNodes.Update(catalog);
 
         var steps = Plan(catalog, members);
+        if (RepairRule.Update(catalog)) steps += Plan(catalog, members);
+        RepairRule.EndObsoleteWaits(catalog);
         var transitions = new Transitions(catalog);
         foreach (var entry in catalog.Entries) transitions.WithdrawStaleReservation(entry);
         foreach (var entry in catalog.Entries)

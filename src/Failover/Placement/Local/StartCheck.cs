@@ -37,6 +37,8 @@ internal sealed class StartCheck(LocalContext context, KeeperTracker keeper, Act
     {
         if (instance.Spec.Capabilities.IsAddress) return start;
         var mounts = context.Table.ListMounts(instance.Name, context.Self).ToList();
+        if (instance is { IsUnderRepair: true, IsUnmanagedHere: false } && ListGroupMountPoints(mounts) is [_, ..] idle)
+            start = start with { IdleMountPoints = idle };
         List<string> mountPoints = [.. mounts.Select(static mount => mount.FindSettings<MountSettings>()?.At).OfType<string>()];
         return mountPoints.Count == 0 ? start : start with
         {
@@ -51,6 +53,15 @@ internal sealed class StartCheck(LocalContext context, KeeperTracker keeper, Act
         foreach (var key in _waiting.Keys.Where(key => context.FindInstance(key.Name)?.Grant?.StartNumber != key.StartNumber).ToList())
             _waiting.Remove(key);
     }
+
+    /// <summary>A file system with copies is left out, because other processes use it as a matter of course.</summary>
+    private static List<string> ListGroupMountPoints(List<ResourceSpec> mounts) =>
+    [
+        .. from mount in mounts
+           let settings = mount.FindSettings<MountSettings>() ?? mount.FindSettings<OcfSettings>()?.FindEquivalentMount()
+           where mount.CopyOf is null && settings is not null
+           select settings.At,
+    ];
 
     /// <summary>Without its mounts, a service is only taken over, which lets the table stop it.</summary>
     private StartVerdict CheckMounts(in InstanceView service, ulong staleProbe)

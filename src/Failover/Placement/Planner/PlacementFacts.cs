@@ -79,6 +79,9 @@ internal sealed record PlacementFacts
     /// <summary>For the head of a group that has to start again, a follower on hold and its node. The head starts only there.</summary>
     public (string Name, NodeId Node)? HeldFollower { get; init; }
 
+    /// <summary>The node on which the group's disk stays, because the instance may be under repair there.</summary>
+    public NodeId? KeepsGroupOn { get; init; }
+
     /// <summary>The instance has no influence on where its group runs.</summary>
     public bool FailsAlone { get; init; }
 

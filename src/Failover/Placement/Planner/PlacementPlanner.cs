@@ -80,7 +80,7 @@ internal sealed class PlacementPlanner(IReadOnlyList<PlacementFacts> facts, Cand
         }
 
         // An unwanted head has a fixed wish, so a group of one needs no filtering.
-        var wish = PlaceHead(head, group.Count == 1 ? group : group.FindAll(HasInfluence));
+        var wish = KeepForRepair(head, group) ?? PlaceHead(head, group.Count == 1 ? group : group.FindAll(HasInfluence));
         Record(head, FailInSet(head, wish));
         foreach (var follower in group.Skip(1))
         {
@@ -89,6 +89,19 @@ internal sealed class PlacementPlanner(IReadOnlyList<PlacementFacts> facts, Cand
             Record(follower, FailInSet(follower, Follow(follower, leading.Target)));
         }
     }
+
+    /// <summary>A group with a member under repair leaves its node only if its head has to, or if an operator moves it.</summary>
+    private Wish? KeepForRepair(Instance head, List<Instance> group)
+    {
+        if (facts[head.Index] is not { Holder: { } holder, IsStopping: false } own || !IsUnderRepairOn(holder, group)) return null;
+        if (FindFixedWish(own) is not null) return null;
+        if (own.MovedTo is { } moved && Filter.FindEligiblePreferringReady(group.FindAll(HasInfluence)).Eligible.Contains(IndexOf(moved)))
+            return null;
+        var (eligible, obstacles) = Filter.FindEligible([head], mustBeReady: false);
+        return eligible.Contains(IndexOf(holder)) ? new Wish(holder, own.HolderCause, obstacles) : null;
+    }
+
+    private bool IsUnderRepairOn(NodeId node, List<Instance> group) => group.Exists(member => facts[member.Index].KeepsGroupOn == node);
 
     /// <summary>Takes the target from a member of a set that has used up its restarts there. The other members keep it.</summary>
     private Wish FailInSet(Instance member, Wish wish) =>

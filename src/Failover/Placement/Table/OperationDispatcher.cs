@@ -50,6 +50,7 @@ internal readonly struct OperationDispatcher(TableState state)
                 break;
             case Operation.Ended ended when Catalog.Find(ended.Name) is { } entry:
                 InstanceEvents.OnEnded(Catalog, entry, sender, ended);
+                RepairRule.OnEnded(entry, sender, ended);
                 break;
             case Operation.Troubled trouble when Catalog.Find(trouble.Name) is { } entry:
                 InstanceEvents.OnTroubled(entry, sender, trouble);
@@ -93,6 +94,7 @@ internal readonly struct OperationDispatcher(TableState state)
                 break;
             case Operation.StayedUp steady when Catalog.Find(steady.Name) is { } entry:
                 entry.Record.IsUnproven &= !entry.IsCurrentHolder(sender, steady.StartNumber);
+                if (entry.IsCurrentHolder(sender, steady.StartNumber)) entry.Record.RepairNode = null;
                 break;
             case Operation.CheckPassed passed when Catalog.Find(passed.Name) is { } entry:
                 CheckTrials.OnPassed(entry, passed);

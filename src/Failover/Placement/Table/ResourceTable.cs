@@ -384,6 +384,7 @@ internal sealed class ResourceTable(TableState state, Dictionary<ulong, IReadOnl
             HasFailures = entry.Record.Failures.Count > 0,
             HasFailuresHere = entry.Record.Failures.ContainsKey(node),
             HasFailedEverywhere = entry.Wish.HasFailed,
+            IsUnderRepair = entry.Record.RepairNode is not null,
             MayFailBack = entry.IsRunning && entry.Holder == node && InstanceEvents.MayFailBack(Nodes, entry),
             IsUnmanagedHere = activity.HasDoubt(node, DoubtCause.Unmanaged),
             IsSurplusHere = activity.HasDoubt(node, DoubtCause.Unmanaged) && IsSurplusUnit(entry, node),

@@ -48,10 +48,20 @@ internal sealed class RemedyCatalogue(
             RemedyKind.RepairResource when node.Length == 0 => Do($"Remove what keeps {name} off its nodes", $"mbr why {name}"),
             RemedyKind.RepairResource when unit is not null && FindCause(resource, remedy) == NotReadyCause.UnitMasked =>
                 Do("Unmask the systemd unit, then clear the failures", $"systemctl unmask {unit} && mbr resource clear {name}", node),
+            RemedyKind.RepairResource when FindRepairNode(resource) is { } diskNode => Do(
+                $"First run `mbr resource stop {name}`, which keeps {name} down. {DescribeRepair(unit, nameOf(diskNode))}. Then run "
+                + $"`mbr resource start {name}`",
+                $"mbr resource stop {name}"),
             RemedyKind.RepairResource => Do(
                 (unit is null ? $"Fix the error of {name} on {node}" : $"Fix the cause, which `journalctl -n 20 -u {unit}` shows on {node}")
                 + ", then clear the failures",
                 $"mbr resource clear {name}"),
+            RemedyKind.FreeDisk => Do(
+                $"Let those processes on {node} finish, or end them. {name} then starts by itself, unless `mbr resource stop {name}` "
+                + "keeps it down"),
+            RemedyKind.IgnoreDiskUsers => With(
+                Do($"Start {name} beside those processes", $"mbr resource clear {name}"), "they do not change its data",
+                "if it fails again, its group moves, which ends them"),
             RemedyKind.PrepareNode when unit is not null && FindCause(resource, remedy) == NotReadyCause.UnitMasked =>
                 Do("Unmask the systemd unit", $"systemctl unmask {unit}", node),
             RemedyKind.PrepareNode => Do($"{DescribePreparation(resource, remedy)} on {node}"),
@@ -116,6 +126,14 @@ internal sealed class RemedyCatalogue(
         described.Code = OutlookMapper.FormatCode(remedy.Kind);
         return described;
     }
+
+    /// <summary>Returns the node on which a resource must be repaired, or null. An address has no data on its group's disk.</summary>
+    public static NodeId? FindRepairNode(ResourceStatus? resource) =>
+        resource is { Spec.Capabilities.IsAddress: false } ? resource.RepairNode : null;
+
+    /// <summary>Words the repair of a resource on the node that has its disk.</summary>
+    public static string DescribeRepair(string? unit, string node) =>
+        $"Fix the cause on {node}, where its disk stays{(unit is null ? "" : $" and `journalctl -n 20 -u {unit}` shows the error")}";
 
     /// <summary>Returns the systemd unit of a resource, or null if it is of another type.</summary>
     public static string? FindUnit(ResourceStatus? resource) => resource?.Spec.FindSettings<SystemdSettings>()?.Unit;

@@ -20,7 +20,9 @@ internal static class FailureProblems
         var streak = facts.Resources?.FailureStreaks.GetValueOrDefault(resource.Spec.Name) is { } known && !known.HasEnded(now)
             ? known
             : null;
-        if (streak is { IsExhausted: true } && resource.IsOut) return null;   // the outage lasts through each retry
+
+        // The outage lasts through each retry.
+        if (resource.IsOut && (streak is { IsExhausted: true } || resource.RepairNode is not null)) return null;
         var seen = streak is null ? resource : resource with { Failures = [.. streak.Failures] };
         var hasCrashedOften = streak is { HasCrashed: true } && CountFailures(seen) >= RepeatedFailuresMin;
         if (resource.Failures.Count == 0 && !hasCrashedOften) return null;
@@ -84,6 +86,12 @@ internal static class FailureProblems
     /// </summary>
     private static Problem WithRetryCommand(ProblemFacts facts, ResourceStatus resource, Problem problem)
     {
+        if (resource.IsStopped && RemedyCatalogue.FindRepairNode(resource) is { } node)
+            return problem with
+            {
+                NextStep = $"{RemedyCatalogue.DescribeRepair(RemedyCatalogue.FindUnit(resource), facts.NameOf(node))}. Then start it.",
+                SuggestedCommand = $"mbr resource start {resource.Spec.Name}",
+            };
         var isMasked = resource.Failures.Count > 0
             && resource.NotReady.Contains(new(SortFailures(resource)[^1].Key, NotReadyCause.UnitMasked));
         return isMasked && RemedyCatalogue.FindUnit(resource) is { } unit

@@ -65,6 +65,8 @@ internal sealed class ModelResource(NodeActor host, Run run) : IRunEffects
 
     public void BeginResolveClaims() => throw Unexpected();
 
+    public void BeginCheckDisk() => throw Unexpected();
+
     public void BeginAdopt() => throw Unexpected();
 
     public void BeginCheck() => throw Unexpected();

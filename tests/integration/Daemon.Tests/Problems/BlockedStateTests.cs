@@ -34,6 +34,33 @@ public sealed class BlockedStateTests
         Assert.NotEqual(state.Code, lab.StatusOf("db").Code);
     }
 
+    [Theory]
+    [InlineData(1, 2)]
+    [InlineData(2, 1)]
+    public void Advice_for_a_service_on_a_disk_keeps_it_down_names_the_node_of_the_disk_and_brings_it_back(int first, int last)
+    {
+        var lab = FailoverTestCluster.CreateFormed(2, $"data device=/dev/a:/a prefer={first}; db unit=db with=data");
+        lab.RunForSeconds(15);
+        foreach (var node in lab.Nodes) node.FailingResources.Add("db");
+        lab[first].FailResource("db");
+        lab.Settle();
+        var repair = $"Fix the cause on n{last}, where its disk stays and `journalctl -n 20 -u db` shows the error. Then";
+
+        var advice = Assert.Single(FindProblem(lab)!.Outlook!.Remedies);
+        Assert.Equal($"First run `{advice.Command}`, which keeps db down. {repair} run `mbr resource start db`", advice.Text);
+        lab.KeeperActionLog.Clear();
+        Run(lab, advice.Command, advice.On);
+        lab.RunForSeconds(600);
+        Assert.Empty(lab.KeeperActionLog);
+
+        var next = ProblemDetectors.DetectAll(CollectFacts(lab)).Single(static problem => problem.Kind == ProblemKind.ResourceFailures);
+        Assert.Equal(($"{repair} start it.", "mbr resource start db"), (next.NextStep, next.SuggestedCommand));
+        lab[last].FailingResources.Clear();
+        Run(lab, "mbr resource start db", "");
+        Assert.Equal([$"{last} starts db"], lab.KeeperActionLog);
+        Assert.Null(FindProblem(lab));
+    }
+
     [Fact]
     public void Every_reason_to_wait_has_a_state()
     {

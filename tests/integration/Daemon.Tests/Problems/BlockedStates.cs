@@ -55,6 +55,11 @@ internal static class BlockedStates
             {
                 Repair = static lab => lab[1].FailingResources.Clear(),
             },
+        ["restore has finished"] = new(ReasonCodes.DiskInUse, "free-disk ignore-disk-users", OnMount, RestoreAfterFailures)
+        {
+            Repair = static lab => lab.Nodes.ForEach(static node => node.FreeMount("/a")),
+        },
+        ["shell on the disk"] = new(ReasonCodes.DiskInUse, "free-disk ignore-disk-users", OnMount, RestoreAfterFailures),
         ["leases"] = new(ReasonCodes.LeasesNotExpired, "leases", "db prefer=1", static lab => lab.FormViews([2, 3], [1])),
         ["owner is lost"] = new(ReasonCodes.LostGrant, "bring-back confirm-down", Db, static lab => Lose(lab, 1)),
         ["peer may have acted"] =
@@ -118,6 +123,20 @@ internal static class BlockedStates
     {
         lab.FormViews([.. Enumerable.Range(1, lab.Nodes.Count).Where(id => id != node)]);
         lab.RunForSeconds(30);
+    }
+
+    private static void RestoreAfterFailures(FailoverTestCluster lab)
+    {
+        foreach (var node in lab.Nodes) node.FailingResources.Add("db");
+        lab[1].FailResource("db");
+        lab.Settle();
+        foreach (var node in lab.Nodes)
+        {
+            node.UseMount("/a");
+            node.FailingResources.Clear();
+        }
+
+        lab.RunForSeconds(5);
     }
 
     private static void LoseNodeOfHold(FailoverTestCluster lab)

@@ -58,6 +58,8 @@ internal sealed class VirtualResource(SimulatedCluster world, SimulatedHost host
 
     public void BeginResolveClaims() => Report(new RunEvent.ClaimsResolved(Claims));
 
+    public void BeginCheckDisk() => Report(new RunEvent.DiskChecked(Obstacle: null));
+
     public void BeginStart()
     {
         world.Services?.OnStarting(host, service.Spec, service.Number);
