@@ -103,7 +103,7 @@ public sealed partial class Run
         else AttemptStop();
     }
 
-    /// <summary>Ends a run that has started nothing. Its stop action might stop what belongs to another resource or to an operator.</summary>
+    /// <summary>Ends a run that has started nothing. Its stop action might stop what another resource or an operator runs.</summary>
     private void EndUntouched(StopCause cause)
     {
         EnterStopping(_stopRequest ?? cause);

@@ -277,6 +277,7 @@ public sealed class RepairTests
         cluster[node].RestartDaemon();
         cluster.FormViews(members);
         cluster.RunForSeconds(3);
+        Assert.NotEqual(ResourceState.Running, cluster.StatusOf("db").State);
         cluster[node].SendKeeperReport();
     }
 

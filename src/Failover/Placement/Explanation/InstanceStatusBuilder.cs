@@ -198,7 +198,14 @@ internal sealed class InstanceStatusBuilder(
     {
         var (activity, wish) = (entry.Activity, entry.Wish);
         if (ActivitySummary.FindRestartingNode(Nodes, activity) is { } restarting)
-            return Finding.Running(restarting, waits.Describe(activity, activity.Doubts[0], ""));
+        {
+            // The grant of a retry may only be waiting for its disk.
+            var kept = Finding.Running(restarting, waits.Describe(activity, activity.Doubts[0], ""));
+            return entry.Record.RepairNode is null
+                ? kept
+                : kept with { State = ResourceState.Unknown, Outlook = outlooks.ForNode(activity, restarting) };
+        }
+
         var placed = PlacementSentences.Describe(entry.Instance, wish);
         if (wish.HasFailed)
         {

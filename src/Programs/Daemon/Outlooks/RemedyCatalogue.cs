@@ -38,6 +38,8 @@ internal sealed class RemedyCatalogue(
             RemedyKind.BringOnline => Do($"End the standby of {node}", $"mbr node online {node}"),
             RemedyKind.RestartKeeper =>
                 Do($"Start or restart the keeper on {node}, and unmask its unit first if it is masked", RestartKeeperCommand, node),
+            RemedyKind.StartResource when FindRepairNode(resource) is { } diskNode =>
+                Do($"{DescribeRepair(unit, nameOf(diskNode))}. Then start {name}", $"mbr resource start {name}"),
             RemedyKind.StartResource => Do($"Start {name}", $"mbr resource start {name}"),
             RemedyKind.EnableServer => Do($"Enable a server of {name}", $"mbr balancer enable {name} {remedy.Argument}"),
             RemedyKind.StopUnmanaged => Do(
@@ -133,7 +135,7 @@ internal sealed class RemedyCatalogue(
 
     /// <summary>Words the repair of a resource on the node that has its disk.</summary>
     public static string DescribeRepair(string? unit, string node) =>
-        $"Fix the cause on {node}, where its disk stays{(unit is null ? "" : $" and `journalctl -n 20 -u {unit}` shows the error")}";
+        $"Fix the cause on {node}, where the disk stays{(unit is null ? "" : $" and `journalctl -n 20 -u {unit}` shows the error")}";
 
     /// <summary>Returns the systemd unit of a resource, or null if it is of another type.</summary>
     public static string? FindUnit(ResourceStatus? resource) => resource?.Spec.FindSettings<SystemdSettings>()?.Unit;

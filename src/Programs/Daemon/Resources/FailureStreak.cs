@@ -33,6 +33,9 @@ internal sealed record FailureStreak
 
     private NodeId LastSeenOn { get; init; }
 
+    /// <summary>In the latest state, the resource was stopped for a repair, so its start clears the failures.</summary>
+    private bool IsStoppedForRepair { get; init; }
+
     private TimeSpan LongestRun { get; init; }
 
     /// <summary>How long the resource has run between the last failure and the latest state.</summary>
@@ -50,6 +53,7 @@ internal sealed record FailureStreak
         foreach (var resource in state.Resources)
         {
             var before = streaks.GetValueOrDefault(resource.Spec.Name) is { } known && !known.HasEnded(now) ? known : null;
+            if (before is { IsStoppedForRepair: true } && !resource.IsStopped) before = null;
             if (before is null && resource.Failures.Count == 0) continue;
             var after = (before?.ApplyClearCommands(resource.Spec, state.Applied) ?? new()).Observe(resource, now);
             if (!after.Failures.IsEmpty) updated[resource.Spec.Name] = after;
@@ -93,6 +97,7 @@ internal sealed record FailureStreak
             LastSeenOn = failures.Where(each => each.Value != Failures.GetValueOrDefault(each.Key)).Select(static each => each.Key)
                 .OrderBy(node => node == resource.Owner).LastOrDefault(LastSeenOn),
             Recorded = resource.Failures,
+            IsStoppedForRepair = resource is { IsStopped: true, RepairNode: not null },
             IsExhausted = resource.State == ResourceState.Failed || (IsExhausted && resource.State != ResourceState.Running),
             Uptime = GetUptime(now),
             SeenRunningAt = resource.State == ResourceState.Running ? now : null,

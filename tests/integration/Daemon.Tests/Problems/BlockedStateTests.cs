@@ -44,7 +44,7 @@ public sealed class BlockedStateTests
         foreach (var node in lab.Nodes) node.FailingResources.Add("db");
         lab[first].FailResource("db");
         lab.Settle();
-        var repair = $"Fix the cause on n{last}, where its disk stays and `journalctl -n 20 -u db` shows the error. Then";
+        var repair = $"Fix the cause on n{last}, where the disk stays and `journalctl -n 20 -u db` shows the error. Then";
 
         var advice = Assert.Single(FindProblem(lab)!.Outlook!.Remedies);
         Assert.Equal($"First run `{advice.Command}`, which keeps db down. {repair} run `mbr resource start db`", advice.Text);

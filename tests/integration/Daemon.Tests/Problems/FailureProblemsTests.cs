@@ -62,6 +62,26 @@ public sealed class FailureProblemsTests
         Assert.Null(Detect());
     }
 
+    [Fact]
+    public void Start_after_a_repair_ends_the_warning()
+    {
+        var cluster = new FailoverTestCluster(2, "data device=/dev/a:/a prefer=1; web with=data");
+        cluster[2].StatePublished = state => _history.Add(state, 1, cluster.Now);
+        cluster.FormViews([1, 2]);
+        cluster.RunForSeconds(15);
+        while (cluster.StatusOf("web").Owner is { } owner)
+        {
+            cluster[owner.Value].CrashOnce("web");
+            cluster.RunForSeconds(1);
+        }
+
+        cluster.ActOnResource("web", ResourceAction.Stop);
+        cluster.ActOnResource("web", ResourceAction.Start);
+
+        _now = cluster.Now;
+        Assert.Null(Detect());
+    }
+
     [Theory]
     [InlineData(89, ProblemLevel.Warning)]
     [InlineData(90, ProblemLevel.Note)]
@@ -148,6 +168,6 @@ public sealed class FailureProblemsTests
     {
         var (facts, snapshot) = (new ProblemFactsBuilder(2).Facts, _history.Current!);   // not null: a state has been published
         var ring = facts.Ring! with { Now = _now };   // not null: the builder always has one
-        return FailureProblems.Detect(facts with { Resources = snapshot, Ring = ring }, snapshot.State.Resources[0]);
+        return FailureProblems.Detect(facts with { Resources = snapshot, Ring = ring }, snapshot.State.Resources[^1]);
     }
 }
