@@ -18,6 +18,9 @@ public static class ProtocolFeatures
     /// <summary>An exclusive grant that the table had written off is superseded by any later one, even if that has ended too.</summary>
     public const uint WrittenOffGrants = ProtocolVersions.V8;
 
+    /// <summary>A standby reports the failing check of an address, and an address's <c>restarts</c> may be set to the default.</summary>
+    public const uint CheckedAddresses = ProtocolVersions.V8;
+
     /// <summary>The token of a deleted checkpoint still fences earlier holders.</summary>
     public const uint DeletedTokens = ProtocolVersions.V8;
 

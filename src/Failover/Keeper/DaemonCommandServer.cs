@@ -12,7 +12,7 @@ namespace Membership.Keeper;
 /// <summary>Accepts connections from the daemon and dispatches its commands. Resources keep running when the daemon disconnects.</summary>
 internal sealed class DaemonCommandServer(
     Socket listener, HeldResources resources, ProbeRunner probes, FenceExecutor fencing, PrerequisiteChecker prerequisites, KeeperLog log,
-    AlertCommandRunner alerts, SettingsTrials trials, TimeProvider time)
+    AlertCommandRunner alerts, SettingsTrials trials, WatchedAddresses addresses, TimeProvider time)
 {
     /// <summary>The maximum number of events queued for a daemon that is not reading. On overflow its connection is closed.</summary>
     private const int QueuedEventsMax = 4096;
@@ -89,7 +89,7 @@ internal sealed class DaemonCommandServer(
 
     private async Task ReadCommandsAsync(LineReader lines, ChannelWriter<KeeperEvent> events, CancellationToken cancellationToken)
     {
-        await using var readiness = new ReadinessMonitor(prerequisites, events, time);
+        await using var readiness = new ReadinessMonitor(prerequisites, addresses, events, time);
         List<KeeperCommand> batch = [];
         while (await lines.ReadAsync(cancellationToken) is { } line)
         {

@@ -110,7 +110,7 @@ internal sealed class HeldResources
     /// <summary>Answers a request for a run's output.</summary>
     public async Task SendOutputAsync(KeeperCommand.ReadOutput request, ChannelWriter<KeeperEvent> to)
     {
-        var output = request.Failed ? _services.FailedOutputs.Find(request.Name) : FindCurrentOutput(request.Name);
+        var output = request.Failed ? _services.FailedOutputs.Find(request.Name) : FindCurrentRun(request.Name)?.Output;
         to.TryWrite(output is not null ? await output.ReadAsync()
             : new KeeperEvent.Output([], request.Failed ? "the keeper has no record of the failed run" : null));
     }
@@ -215,9 +215,9 @@ internal sealed class HeldResources
         }
     }
 
-    private RunOutput? FindCurrentOutput(string name)
+    private RunExecutor? FindCurrentRun(string name)
     {
-        lock (_daemon.Gate) return _driver.Executors.LastOrDefault(each => each.Run.Record.Name == name)?.Output;
+        lock (_daemon.Gate) return _driver.Executors.LastOrDefault(each => each.Run.Record.Name == name);
     }
 
     private void AnnounceAddresses()
@@ -271,6 +271,7 @@ internal sealed class HeldResources
             Command = command,
             Output = output,
             CheckMountAt = CheckMountAt,
+            FindRun = FindCurrentRun,
             Waiver = run.Descriptor.StopsByProgram && resource is not (IRoleCopy or RoleRun)
                 ? new StopWaiver(_scans.ProbeAsync, _factory.GetFamily(started), _services.Time)
                 : null,

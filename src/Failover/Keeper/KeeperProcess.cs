@@ -138,7 +138,7 @@ internal static class KeeperProcess
         var server = new DaemonCommandServer(
             listener, resources, new ProbeRunner(children, () => services.Node.Cluster.Node, log.WriteLine, time), fencing,
             new PrerequisiteChecker(types, new StateFileCheck(options.RuntimeDirectory, resources.CanSaveState)), log,
-            new AlertCommandRunner(options.RuntimeDirectory, children), new SettingsTrials(services), time);
+            new AlertCommandRunner(options.RuntimeDirectory, children), new SettingsTrials(services), services.Addresses, time);
         var serving = server.RunAsync(shutdown.Token);
         var idle = options.ExitWhenIdle
             ? WaitUntilIdleAsync(() => resources.IsEmpty && !fencing.DependsOnLease && !server.IsConnected, time, shutdown.Token)

@@ -221,6 +221,14 @@ public abstract partial record KeeperCommand
         /// <summary>The absolute paths of the secret files that must exist before anything starts, or null if there are none.</summary>
         [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
         public IReadOnlyList<string>? SecretFiles { get; init; }
+
+        /// <summary>The resource is an address, and the node is ready for it only while its HTTP or TCP check passes there.</summary>
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+        public bool HasStandbyCheck { get; init; }
+
+        /// <summary>For an address, the systemd resources during whose restart its check may fail. Null if there are none.</summary>
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+        public IReadOnlyList<string>? GroupUnits { get; init; }
     }
 
     /// <summary>

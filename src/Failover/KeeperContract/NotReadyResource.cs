@@ -62,4 +62,8 @@ public enum NotReadyCause : byte
     /// <summary>Reported only for <see cref="KeeperCommand.AddReadinessTarget.SecretFiles"/>.</summary>
     [JsonStringEnumMemberName("secret-missing")]
     SecretMissing = 15,
+
+    /// <summary>Reported only for <see cref="KeeperCommand.AddReadinessTarget.HasStandbyCheck"/>.</summary>
+    [JsonStringEnumMemberName("service-down")]
+    ServiceDown = 16,
 }

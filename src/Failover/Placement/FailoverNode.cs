@@ -598,9 +598,11 @@ public sealed class FailoverNode : IInlineReplicatedTable
     /// <summary>Returns the keeper's missing prerequisites, and the resources whose probe fails for another reason.</summary>
     private NotReadyResource[] ListNotReady() =>
     [
-        .. _keeperReadiness.UnionBy(
-            _prober.ListInconclusive().Select(static name => new NotReadyResource(name, NotReadyCause.ProbeFails)),
-            static each => each.Name),
+        .. _keeperReadiness
+            .Concat(_prober.ListInconclusive().Select(static name => new NotReadyResource(name, NotReadyCause.ProbeFails)))
+            .Where(each => each.Cause != NotReadyCause.ServiceDown || _context.ProtocolVersion >= ProtocolFeatures.CheckedAddresses)
+            .OrderBy(static each => each.Cause == NotReadyCause.ServiceDown)
+            .DistinctBy(static each => each.Name),
     ];
 
     /// <summary>Outside a primary view only the latest result is kept, or a flapping probe would fill the queue of operations.</summary>

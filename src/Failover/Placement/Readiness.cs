@@ -57,6 +57,7 @@ public readonly record struct NotReadyNode(NodeId Node, NotReadyCause Cause)
         NotReadyCause.ProbeFails => (ReasonCodes.ProbeFails, "its probe cannot tell whether it is running"),
         NotReadyCause.AccountMissing => (ReasonCodes.AccountMissing, "its user or group does not exist"),
         NotReadyCause.SecretMissing => (ReasonCodes.SecretMissing, "one of its secret files is missing"),
+        NotReadyCause.ServiceDown => (ReasonCodes.ServiceDown, "its health check fails"),
         _ => throw new UnreachableException($"cause {Cause}"),
     };
 }

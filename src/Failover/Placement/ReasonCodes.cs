@@ -113,6 +113,7 @@ public static class ReasonCodes
     public const string ProbeFails = "probe-fails";
     public const string AccountMissing = "account-missing";
     public const string SecretMissing = "secret-missing";
+    public const string ServiceDown = "service-down";
 
     // Why this node cannot report on an instance, or another node cannot run it. The daemon sets these.
     public const string NoQuorum = "no-quorum";

@@ -6,7 +6,8 @@ namespace Membership.Keeper.Readiness;
 
 /// <summary>Tells the daemon which of its resources could not start on this node. An instance lasts for one daemon connection.</summary>
 /// <param name="events">The connection's event queue.</param>
-internal sealed class ReadinessMonitor(PrerequisiteChecker checker, ChannelWriter<KeeperEvent> events, TimeProvider time) : IAsyncDisposable
+internal sealed class ReadinessMonitor(
+    PrerequisiteChecker checker, WatchedAddresses addresses, ChannelWriter<KeeperEvent> events, TimeProvider time) : IAsyncDisposable
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
 
@@ -32,6 +33,7 @@ internal sealed class ReadinessMonitor(PrerequisiteChecker checker, ChannelWrite
     public async Task WatchAddedTargetsAsync()
     {
         await DisposeAsync();
+        addresses.Watch(_added);
         (var checks, _added, _stop) = (_added.ConvertAll(CreateCheck), [], new CancellationTokenSource());
         foreach (var check in checks) check.OnWatched?.Invoke();
         var stopped = _stop.Token;
@@ -99,14 +101,16 @@ internal sealed class ReadinessMonitor(PrerequisiteChecker checker, ChannelWrite
         Task<NotReadyResource[]>? reading = null;
         while (!stopped.IsCancellationRequested)
         {
-            Task[] changes = [.. checks.Select(static check => check.GetNextChange?.Invoke()).OfType<Task>().Distinct()];
+            Task[] changes =
+                [addresses.NextChange, .. checks.Select(static check => check.GetNextChange?.Invoke()).OfType<Task>().Distinct()];
 
             // At most one thread waits for a hung file system.
             reading ??= Task.Run(() => CheckFiles(checks), CancellationToken.None);
             await ((Task)reading.WaitAsync(FileTimeout, time, stopped)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (reading.IsCompleted) (files, reading) = (await reading, null);
 
-            NotReadyResource[] current = [.. files.UnionBy(Run(checks, readingFiles: false), static each => each.Name)];
+            NotReadyResource[] current =
+                [.. files.UnionBy(Run(checks, readingFiles: false).Concat(addresses.ListFailing()), static each => each.Name)];
             if (reported?.SequenceEqual(current) != true && events.TryWrite(new KeeperEvent.Readiness(current))) reported = current;
             var interval = Task.Delay(Interval, time, stopped);
             if (await Task.WhenAny([interval, .. changes]) != interval)

@@ -4,6 +4,7 @@ using Membership.Keeper.Hooks;
 using Membership.Keeper.Ocf;
 using Membership.Keeper.Output;
 using Membership.Keeper.Processes;
+using Membership.Keeper.Readiness;
 using Membership.Keeper.Routers;
 using Membership.Keeper.Scans;
 using Membership.Keeper.Systemd;
@@ -36,6 +37,8 @@ internal sealed record KeeperServices(string Directory, LeasePage LeasePage, Lea
     public UnitGates UnitGates => LazyInitializer.EnsureInitialized(ref field, () => new(Directory, UnitPermits, Children, Log, Time));
 
     public ProbeWarnings ProbeWarnings { get; } = new(Log);
+
+    public WatchedAddresses Addresses { get; } = new(Log, Time);
 
     public HookFailures HookFailures { get; } = new(Time);
 

@@ -48,7 +48,9 @@ internal sealed partial class RunExecutor
 
     public void BeginDiagnose() => Launch(async () =>
     {
-        var check = Task.Run(() => _resource.HasPrerequisites);
+        if (run.Failure is RunFailureKind.CheckFailed or RunFailureKind.StartTimedOut)
+            services.Addresses.FindCheck(run.Record.Name)?.OnRunFailed();
+        var check = Task.Run(HasPrerequisites);
         check.LogOnFailure($"checking the prerequisites of {run.Record.Name}");
         await Task.WhenAny(check, Task.Delay(PrerequisiteCheckTimeout, services.Time));
         var lacksPrerequisites = !check.IsCompletedSuccessfully || !await check;   // A disk that hangs counts as missing.
@@ -116,7 +118,7 @@ internal sealed partial class RunExecutor
             await Task.Delay(PrerequisitePollInterval, services.Time);
             if (!driver.Query(core => core.AwaitsPrerequisites(run))) return;
         }
-        while (!await Task.Run(() => run.Failure is RunFailureKind.StateUnwritable ? driver.CanSaveState() : _resource.HasPrerequisites));
+        while (!await Task.Run(() => run.Failure is RunFailureKind.StateUnwritable ? driver.CanSaveState() : HasPrerequisites()));
         Report(new RunEvent.PrerequisitesRestored());
     }
 }

@@ -181,6 +181,7 @@ internal sealed partial class RunExecutor(
         else
         {
             _cancelled.Token.ThrowIfCancellationRequested();
+            services.Addresses.FindCheck(run.Record.Name)?.CheckNow();   // The cluster ends the start if another node is ready.
             using var mounts = await GuardMountsAsync();
             await _resource.StartAsync(_cancelled.Token);
         }
@@ -214,7 +215,7 @@ internal sealed partial class RunExecutor(
         var interval = _resource.HealthCheckInterval ?? Timeout.InfiniteTimeSpan;
         using var wait = CancellationTokenSource.CreateLinkedTokenSource(_cancelled.Token);
         var due = _resource.WaitForNextCheckAsync(limit < interval ? limit.Value : interval, services.Time, wait.Token);
-        if (await Task.WhenAny(due, end) != due) await wait.CancelAsync();
+        if (await Task.WhenAny(due, end, _restart.CheckRequested) != due) await wait.CancelAsync();
         await Task.WhenAny(due);
         if (!due.IsCanceled) await due;
         return new RunEvent.CheckDue();
@@ -226,7 +227,7 @@ internal sealed partial class RunExecutor(
         HealthCheckResult result;
         try
         {
-            result = await _checkWatch.MeasureAsync(() => _resource.CheckHealthAsync(_cancelled.Token));
+            result = await CheckBetweenRestartsAsync();
         }
         catch (ResourceException e)
         {

@@ -3,6 +3,7 @@ using Membership.Daemon.Ring;
 using Membership.Failover;
 using Membership.KeeperContract;
 using Membership.Links;
+using Membership.ResourceTypes;
 
 namespace Membership.Daemon.Keeper;
 
@@ -29,7 +30,7 @@ internal sealed class KeeperMonitor(
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         var timer = new HousekeepingTimer(KeeperHeartbeat.TickInterval, time);
-        (ulong Digest, IReadOnlyList<ResourceSpec> Own)? watched = null;
+        (ulong Digest, IReadOnlyList<ResourceSpec> Own, int Trials)? watched = null;
         var (sending, isReportedFrozen) = (Task.CompletedTask, false);
         try
         {
@@ -43,10 +44,11 @@ internal sealed class KeeperMonitor(
                 if (!sending.IsCompleted) continue;
                 await sending;
                 var own = getOwnResources();
-                sending = (state.ConfigurationDigest, own) == watched
+                var trials = state.Resources.Count(HasCheckOnTrial);   // Under one digest, trials only end.
+                sending = (state.ConfigurationDigest, own, trials) == watched
                     ? SendChangesAsync(cancellationToken)
                     : SendTargetsAsync(state.ConfigurationDigest == 0 ? startupResources : ListActive(state, own), cancellationToken);
-                watched = (state.ConfigurationDigest, own);
+                watched = (state.ConfigurationDigest, own, trials);
             }
             while (await timer.WaitForNextTickAsync(cancellationToken));
         }
@@ -60,8 +62,17 @@ internal sealed class KeeperMonitor(
     private static List<ResourceSpec> ListActive(FailoverState state, IReadOnlyList<ResourceSpec> own)
     {
         var pinned = own.Where(static spec => spec.PinsDefaultStopTimeout).Select(static spec => spec.Name).ToHashSet();
-        return [.. state.Resources.Select(each => each.Spec with { PinsDefaultStopTimeout = pinned.Contains(each.Spec.Name) })];
+        return [.. state.Resources.Select(each => GetWatched(each) with { PinsDefaultStopTimeout = pinned.Contains(each.Spec.Name) })];
     }
+
+    /// <summary>The standbys of an address run the check that is in effect, and not a new one that may be mistyped.</summary>
+    private static ResourceSpec GetWatched(ResourceStatus resource) =>
+        resource is { Spec: { Capabilities.IsAddress: true } spec, ProvenSettings: { } proven }
+            ? spec with { Settings = HealthCheckChange.WithCheckOf(spec.Capabilities, spec.Settings, proven) }
+            : resource.Spec;
+
+    private static bool HasCheckOnTrial(ResourceStatus resource) =>
+        resource is { ProvenSettings: not null, Spec.Capabilities.IsAddress: true };
 
     private async Task SendChangesAsync(CancellationToken cancellationToken)
     {

@@ -23,12 +23,15 @@ internal static class KeeperReadiness
     {
         var byName = resources.ToDictionary(static spec => spec.Name);
         var mounts = new ConfiguredMounts(resources, self);
+        var addresses = new AddressGroups(resources, self);
         return resources.Where(spec => spec.MayRunOn(self) && !spec.Capabilities.RunsInClient && isSelected(spec))
             .Where(spec => spec.FindSettings<HookSettings>()?.RunsOn(self.Value) != false)
             .Select(spec => new KeeperCommand.AddReadinessTarget(spec.Name, spec.Type, spec.Settings, StartsAfterOthers(spec, byName))
             {
                 StopTimeoutMs = (long?)spec.ConfiguredStopTimeout?.TotalMilliseconds,
                 MountPoints = mounts.ListMountPoints(spec) is [_, ..] mountPoints ? mountPoints : null,
+                HasStandbyCheck = addresses.HasStandbyCheck(spec),
+                GroupUnits = addresses.ListUnits(spec) is [_, ..] units ? units : null,
             });
     }
 

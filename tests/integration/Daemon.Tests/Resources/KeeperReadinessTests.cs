@@ -31,6 +31,33 @@ public sealed class KeeperReadinessTests
     }
 
     [Fact]
+    public void Only_a_lone_address_is_checked_on_standbys_and_the_others_know_the_units_of_their_group()
+    {
+        const string Checked = """{"health":{"tcp":"127.0.0.1:80"}}""";
+        ResourceSpec[] resources =
+        [
+            new("lone", "ip", Checked),
+            new("unchecked", "ip", "{}"),
+            new("by-command", "ip", """{"health":{"command":["/bin/true"]}}"""),
+            new("data", "mount", "{}"),
+            new("db", "systemd", Checked) { With = "data" },
+            new("db-ip", "ip", Checked) { With = "db" },
+            new("head", "ip", Checked),
+            new("app", "systemd", "{}") { With = "head" },
+            new("web@n1", "systemd", "{}") { CopyOf = "web", Only = [new NodeId(1)] },
+            new("web@n2", "systemd", "{}") { CopyOf = "web", Only = [new NodeId(2)] },
+            new("web-ip", "ip", Checked) { WithCopy = ["web"] },
+        ];
+
+        var targets = KeeperReadiness.CreateCommands(resources, new NodeId(1)).OfType<KeeperCommand.AddReadinessTarget>().ToList();
+
+        Assert.Equal(["lone"], from target in targets where target.HasStandbyCheck select target.Name);
+        Assert.Equal(
+            ["db-ip: db", "head: app", "web-ip: web@n1"],
+            from target in targets from unit in target.GroupUnits ?? [] select $"{target.Name}: {unit}");
+    }
+
+    [Fact]
     public void Keeper_learns_the_mount_points_on_which_each_resource_stands()
     {
         static ResourceSpec Mount(string name, string at) => new(name, "mount", $$"""{"device":"/dev/a","at":"{{at}}"}""");
