@@ -95,9 +95,9 @@ public sealed record ClusterConfiguration
 
     /// <summary>
     /// The digest of <see cref="Resources"/>. It is separate because resources may change at run time, and a mismatch does not disconnect
-    /// nodes. It omits the protection that follows from the fence devices, so that it is the same in every release.
+    /// nodes. It omits what only protocol version 8 understands, so that it is the same in every release.
     /// </summary>
-    public ulong ResourcesDigest => ResourceSpecCodec.Digest([.. Resources.Select(static spec => spec.WithoutDefaultProtection())]);
+    public ulong ResourcesDigest => ResourceSpecCodec.Digest(ResourceSpec.ForVersion(Resources, ProtocolVersions.V7));
 
     /// <summary>The services without an <c>exclusive</c> key that cannot be fenced, or that run in a fenced pair.</summary>
     public ServiceProtection Protection { get; init; } = ServiceProtection.None;

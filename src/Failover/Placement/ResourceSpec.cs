@@ -84,6 +84,12 @@ public sealed record ResourceSpec(string Name, string Type, string Settings)
     /// <summary>The number of restarts on one node before the resource moves to another.</summary>
     public int Restarts { get; init; } = RestartsDefault;
 
+    /// <summary>The file sets <see cref="Restarts"/> of an address to the value of the default.</summary>
+    public bool PinsDefaultRestarts { get; init; }
+
+    /// <summary>An address is restarted for a failed health check only if the file asks for that.</summary>
+    internal bool HasConfiguredRestarts => PinsDefaultRestarts || Restarts != RestartsDefault;
+
     /// <summary>The time that the resource has to stop before it is killed.</summary>
     public TimeSpan StopTimeout { get; init; } = StopTimeoutDefault;
 
@@ -212,8 +218,9 @@ public sealed record ResourceSpec(string Name, string Type, string Settings)
 
     /// <summary>Returns the resources of a file as the members understand them at a protocol version.</summary>
     public static IReadOnlyList<ResourceSpec> ForVersion(IReadOnlyList<ResourceSpec> resources, uint protocolVersion) =>
-        protocolVersion < ProtocolFeatures.ProtectedServices && resources.Any(static spec => spec.IsProtectedByDefault)
-            ? [.. resources.Select(static spec => spec.WithoutDefaultProtection())]
+        protocolVersion < ProtocolFeatures.ProtectedServices
+        && resources.Any(static spec => spec.IsProtectedByDefault || spec.PinsDefaultRestarts)
+            ? [.. resources.Select(static spec => spec.WithoutDefaultProtection() with { PinsDefaultRestarts = false })]
             : resources;
 
     internal ResourceSpec WithoutHealthCheck() => this with { Settings = Capabilities.RemoveHealthCheck(Settings) };

@@ -14,6 +14,7 @@ public static class ResourceSpecCodec
     private const byte ClaimsFlag = 16;
     private const byte ServiceKeyFlag = 32;
     private const byte ProtectedFlag = 64;
+    private const byte PinnedRestartsFlag = 128;
 
     /// <summary>Returns a digest that is equal for equal resources in the same order. It is never 0.</summary>
     public static ulong Digest(IReadOnlyList<ResourceSpec> specs)
@@ -51,7 +52,7 @@ public static class ResourceSpecCodec
         var claims = writer.MapText is null ? spec.RecordedClaims ?? [] : spec.ListClaims();
         var serviceKey = writer.MapText is null ? spec.RecordedServiceKey : spec.GetServiceKey();
         var flags = (spec.Probes.Count > 0 ? ProbesFlag : 0) | (spec.HasVersion4Settings ? Version4Flag : 0)
-            | (spec.IsProtectedByDefault ? ProtectedFlag : 0);
+            | (spec.IsProtectedByDefault ? ProtectedFlag : 0) | (spec.PinsDefaultRestarts ? PinnedRestartsFlag : 0);
         writer.WriteByte((byte)(mode | flags | (claims.Count > 0 ? ClaimsFlag : 0) | (serviceKey is null ? 0 : ServiceKeyFlag)));
         if (serviceKey is not null) writer.WriteString(serviceKey);
         if (claims.Count > 0) ClaimCodec.Write(writer, claims);
@@ -86,7 +87,7 @@ public static class ResourceSpecCodec
     private static ResourceSpec WithFlags(this ResourceSpec spec, ref StateReader reader)
     {
         var flags = reader.ReadByte();
-        var mode = flags & ~(ProbesFlag | Version4Flag | ClaimsFlag | ServiceKeyFlag | ProtectedFlag);
+        var mode = flags & ~(ProbesFlag | Version4Flag | ClaimsFlag | ServiceKeyFlag | ProtectedFlag | PinnedRestartsFlag);
         if (mode > BothPartitionsFlag) reader.MarkFailed();
         if (spec.After is [.., ""]) spec = spec with { After = [.. spec.After.SkipLast(1)], IsIndependent = true };
         if (spec.ApartFrom is [.., ""]) spec = spec with { ApartFrom = [.. spec.ApartFrom.SkipLast(1)], FailsAlone = true };
@@ -96,6 +97,7 @@ public static class ResourceSpecCodec
         {
             Exclusive = mode == ExclusiveFlag,
             IsProtectedByDefault = (flags & ProtectedFlag) != 0,
+            PinsDefaultRestarts = (flags & PinnedRestartsFlag) != 0,
             ServesBothPartitions = mode == BothPartitionsFlag,
             Probes = (flags & ProbesFlag) == 0 ? [] : reader.ReadStrings(),
         };

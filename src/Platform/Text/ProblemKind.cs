@@ -150,9 +150,10 @@ public sealed record ProblemKind(string Name, IReadOnlyList<ProblemSeverity> Lev
     public static readonly ProblemKind ResourceNotReady = Define("resource-not-ready", [Warning, Note], Harm.Outage,
         "no other node is ready to take over {0}",
         "A node [could not start](resources.md#readiness-of-the-standby-nodes) a running service, because its unit, "
-        + "script, program, OCF agent, device, container image or network interface is missing there, a required probe fails, or "
-        + "the keeper's directory is full. This is a warning if no other node is ready to take over.",
-        "Install the service on that node, repair its link or free space. If it should never run there, use `only:`.");
+        + "script, program, OCF agent, device, container image or network interface is missing there, a required probe fails, "
+        + "the keeper's directory is full, or [the check of a virtual IP](health-checks.md#checks-of-a-virtual-ip) fails there. "
+        + "This is a warning if no other node is ready to take over, and for a failing check.",
+        "Install or start the service on that node, repair its link or free space. If it should never run there, use `only:`.");
 
     public static readonly ProblemKind WritesBlocked = Define("resource-writes-blocked", [Critical], Harm.Outage,
         "{0} accepts no writes[ on {1}]",

@@ -35,7 +35,7 @@ internal static class ResourceSpecParser
             "apart" => spec with { ApartFrom = value.Split(',') },
             "failback" when value == "always" => spec with { Failback = Failback.Always },
             "failback" => spec with { Failback = Failback.After, FailbackAfter = TimeSpan.FromSeconds(ParseNumber(value.TrimEnd('s'))) },
-            "restarts" => spec with { Restarts = ParseNumber(value) },
+            "restarts" => spec with { Restarts = ParseNumber(value), PinsDefaultRestarts = (spec.Type, value) == ("ip", "3") },
             "weighted" => spec with { Probes = [.. value.Split(',').Select(Uri.UnescapeDataString)] },
             "required" => spec with { Probes = [FormatRequiredProbe(value)] },
             "probes" => spec with { Probes = value.Split(',') },

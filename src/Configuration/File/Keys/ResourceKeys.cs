@@ -92,8 +92,8 @@ internal static class ResourceKeys
         },
         new("restarts", Number(0, 1000))
         {
-            Meaning = "How often a failed resource is restarted on one node before it moves to another. With the default, "
-                + "a virtual IP that fails its health check moves at once.",
+            Meaning = "How often a failed resource is restarted on one node before it moves to another. Without this key, "
+                + "a virtual IP that fails its health check moves at once, or after one restart if it runs `with` another resource.",
             Default = ResourceSpec.RestartsDefault,
         },
         new("stop_timeout", Duration(FromMilliseconds(100), FromHours(1)))

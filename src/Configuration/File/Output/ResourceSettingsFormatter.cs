@@ -33,9 +33,10 @@ public static class ResourceSettingsFormatter
         }
 
         Append("needs", [.. resource.Needs.Select(need => $"{need.Name}={need.Amount} (of {FormatCapacities(configuration, need)})")]);
+        var restarts = $"{resource.Restarts}{(resource.PinsDefaultRestarts ? " (also for a failed check)" : "")}";
         text.Append(
             CultureInfo.InvariantCulture,
-            $" failback {FormatFailback(resource)} restarts {resource.Restarts} stop_timeout {Units.Format(resource.StopTimeout)}");
+            $" failback {FormatFailback(resource)} restarts {restarts} stop_timeout {Units.Format(resource.StopTimeout)}");
         text.Append(stopTimeoutRemark);
         if (resource.Probes.Count > 0)
             text.Append(

@@ -128,6 +128,8 @@ public sealed partial class ConfigurationReader
             ServesBothPartitions = map.ReadWord("split") == "serve-both",
             FencesOnStopFailure = map.ReadWord("on_stop_failure", isExclusive ? "fence" : "block") == "fence",
         };
+        if (resource is { Capabilities.IsAddress: true, Restarts: ResourceSpec.RestartsDefault } && map.Find("restarts") is not null)
+            resource = resource with { PinsDefaultRestarts = true };
         if (resource is { FailsAlone: true, With: null })
             map.AddWarning(WarningKind.NoEffect, "critical", "has no effect without with: there is no group to move.");
         return resource;

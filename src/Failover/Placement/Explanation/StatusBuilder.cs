@@ -58,7 +58,8 @@ internal sealed class StatusBuilder(InstanceCatalog catalog, FencingPolicy fenci
         foreach (var member in IsLive ? Members : [])
         {
             if (member.NotReady is not { } causes || !causes.TryGetValue(resource.Spec.Name, out var cause)) continue;
-            if (member.Node != resource.Owner) (notReady ??= []).Add(new NotReadyNode(member.Node, cause));
+            if (member.Node != resource.Owner || (cause == NotReadyCause.ServiceDown && resource.State == ResourceState.Starting))
+                (notReady ??= []).Add(new NotReadyNode(member.Node, cause));
             else if (cause == NotReadyCause.NoCarrier) resource = resource with { LacksCarrier = true };
             else if (cause == NotReadyCause.StateUnwritable) resource = resource with { IsKeeperStateUnwritable = true };
         }

@@ -1,5 +1,6 @@
 using Membership.Failover.Activity;
 using Membership.Links;
+using Membership.Quorum;
 
 namespace Membership.Failover.Lifecycle;
 
@@ -75,8 +76,8 @@ internal static class InstanceEvents
         record.RenamedFrom = null;   // The keeper could not take the service over, so that is stopped and started.
         if (!ended.HasFailed || ended.LeaseEnded || wasSuperseded || wasStoppedByHand) return;
         var count = record.Failures.TryGetValue(node, out var before) ? before.Count : 0;
-        record.Failures[node] =
-            new ResourceFailure(catalog.Activity.Nodes.Keepers[node].Incarnation, count + 1, ended.Reason, Classify(entry, ended));
+        var kind = IsServiceDown(entry.Spec, ended.Failure, catalog.Activity.ProtocolVersion) ? RunFailureKind.ServiceDown : ended.Failure;
+        record.Failures[node] = new ResourceFailure(catalog.Activity.Nodes.Keepers[node].Incarnation, count + 1, ended.Reason, kind);
         record.Restart = entry.HasFailedOn(node) || record.IsStopped ? null : (node, ended.StartNumber);
 
         // An earlier move does not ask for the promotion of a copy that has failed since.
@@ -90,11 +91,15 @@ internal static class InstanceEvents
     }
 
     /// <summary>Restarting an address cannot repair the service that it checks, and each attempt takes a whole start timeout.</summary>
-    private static RunFailureKind? Classify(InstanceEntry entry, Operation.Ended ended) =>
-        ended.Failure is RunFailureKind.CheckFailed or RunFailureKind.StartTimedOut
-        && entry.Spec is { Capabilities.IsAddress: true, Restarts: ResourceSpec.RestartsDefault }
-            ? RunFailureKind.ServiceDown
-            : ended.Failure;
+    /// <remarks>A service that the address runs with gets one such timeout, because it may be coming up after a restart.</remarks>
+    private static bool IsServiceDown(ResourceSpec spec, RunFailureKind? failure, uint protocolVersion) =>
+        spec is { Capabilities.IsAddress: true, HasConfiguredRestarts: false } && failure switch
+        {
+            RunFailureKind.StartTimedOut => true,
+            RunFailureKind.CheckFailed => protocolVersion < ProtocolFeatures.CheckedAddresses
+                || (spec.WithCopy.Count == 0 && (spec.With is null || spec.IsIndependent)),
+            _ => false,
+        };
 
     /// <summary>Forgets old failures. A waiting follower is tried again beside its group, and does not take the group elsewhere.</summary>
     public static void OnResetFailures(InstanceCatalog catalog, InstanceEntry entry)

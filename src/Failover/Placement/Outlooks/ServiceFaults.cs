@@ -3,12 +3,20 @@ using Membership.ResourceTypes;
 
 namespace Membership.Failover.Outlooks;
 
-/// <summary>Finds the resources that run, but that their clients cannot use.</summary>
+/// <summary>Finds the resources that run or start, but that their clients cannot use.</summary>
 internal static class ServiceFaults
 {
     /// <summary>Returns the status with the remedies for such a fault, or else unchanged.</summary>
     public static ResourceStatus Add(ResourceStatus resource)
     {
+        if (resource is { State: ResourceState.Starting, Outlook: Outlook.Until { Wait.Step: WaitStep.Start }, Owner: { } node }
+            && resource.NotReady.Contains(new NotReadyNode(node, NotReadyCause.ServiceDown)))
+            return resource with
+            {
+                Code = ReasonCodes.ServiceDown,
+                Reason = "its health check fails there",
+                Outlook = new Outlook.Needs(new Remedy(RemedyKind.PrepareNode, node, resource.Spec.Name)),
+            };
         if (resource is not { State: ResourceState.Running, Outlook: Outlook.Serving, Owner: { } owner, Spec.Name: var name })
             return resource;
         if (resource is { LacksCarrier: true, IsHeld: false })

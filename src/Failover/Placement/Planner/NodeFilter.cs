@@ -169,7 +169,7 @@ internal sealed class NodeFilter(
         {
             Steps++;
             var own = facts[instance.Index];
-            if (own.Holder == member.Node || !causes.TryGetValue(instance.Name, out var cause)) continue;
+            if (!causes.TryGetValue(instance.Name, out var cause) || Stays(instance, member.Node, cause)) continue;
             if (own.IsUnproven && facts[group[0].Index].Occupies == member.Node) continue;
             // No other node may start it, and this node's keeper may be able to clean up what confuses the probe.
             if (cause == NotReadyCause.ProbeFails && !member.IsReadinessCertain && own.UnprobedNodes.Contains(member.Node)) continue;
@@ -177,6 +177,14 @@ internal sealed class NodeFilter(
         }
 
         return null;
+    }
+
+    /// <summary>The start of an address does not wait for a dead service, unless it is a restart that the file asks for.</summary>
+    private bool Stays(Instance instance, NodeId node, NotReadyCause cause)
+    {
+        var own = facts[instance.Index];
+        if (cause != NotReadyCause.ServiceDown) return own.Holder == node;
+        return (own.Holder == node && own.IsRunning) || (own.ReturnsTo == node && instance.Spec.HasConfiguredRestarts);
     }
 
     /// <summary>Returns the instance's failure record on a node if it has used up its restarts there, or null.</summary>

@@ -141,6 +141,7 @@ internal sealed class RemedyCatalogue(
         NotReadyCause.InterfaceMissing or NotReadyCause.NoCarrier => "Check the cable, the switch and the interface",
         NotReadyCause.DeviceMissing => "Attach the device",
         NotReadyCause.SecretMissing => "Restore the missing secret file",
+        NotReadyCause.ServiceDown => $"Start or repair the service that {remedy.Resource} checks",
         NotReadyCause.ForwardingOff => "Turn on IP forwarding for all interfaces",
         NotReadyCause.ProbeFails => $"Repair the probe of {remedy.Resource}",
         NotReadyCause.StateUnwritable => "Free space in the keeper's directory (below /run with systemd)",

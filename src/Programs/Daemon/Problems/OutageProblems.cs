@@ -96,6 +96,7 @@ internal static class OutageProblems
             { State: ResourceState.Blocked } => Escalate(Create(ProblemKind.ResourceDown, $"{name} is blocked: {reason}"), isRoutine),
             { State: ResourceState.Stopping, Outlook: Outlook.Needs } or { Code: ReasonCodes.StopFailed } =>
                 Escalate(Create(ProblemKind.ResourceMoving, $"{name} does not stop: {reason}"), isRoutine: false),
+            { Code: ReasonCodes.ServiceDown } => Create(ProblemKind.ResourceDown, $"{name} cannot start on {owner}: {reason}"),
             { State: ResourceState.Starting } =>
                 Escalate(Create(ProblemKind.ResourceMoving, $"{name} is being started on {owner}: {reason}")),
             { State: ResourceState.Stopping } => Escalate(

@@ -56,6 +56,7 @@ internal static class SuccessorProblems
                where obstacle.Code == ReasonCodes.RequiredProbeFails
                select (obstacle.Node, "a required probe fails", RemedyKind.RepairProbedService),
             .. from each in resource.NotReady
+               where each.Node != resource.Owner
                where each.Cause != NotReadyCause.RouterListening && !HasObstacle(each.Node, ReasonCodes.NotAllowed, ReasonCodes.NoCopy)
                select (each.Node, each.Reason, RemedyKind.PrepareNode),
         ];
@@ -64,8 +65,10 @@ internal static class SuccessorProblems
             member.IsPresent && member.Node != resource.Owner && gaps.TrueForAll(gap => gap.Node != member.Node)
             && head.Obstacles.All(each => each.Node != member.Node || each.Code is ReasonCodes.WorseConnected or ReasonCodes.Unhealthy));
         var causes = gaps.GroupBy(static gap => gap.Reason, static gap => gap.Node).Select(same => $"on {Join(facts, same)}, {same.Key}");
+        var hasDeadService =
+            resource.NotReady.Any(each => each.Cause == NotReadyCause.ServiceDown && !HasObstacle(each.Node, ReasonCodes.Standby));
         return Create(
-            hasStandby ? ProblemLevel.Note : ProblemLevel.Warning,
+            hasStandby && !hasDeadService ? ProblemLevel.Note : ProblemLevel.Warning,
             $"{(hasStandby ? "could not fail over to every node" : "has no ready standby")}: {string.Join("; ", causes)}",
             gaps.DistinctBy(static gap => gap.Reason).Select(gap => new Remedy(gap.Remedy, gap.Node, name)));
 

@@ -259,6 +259,17 @@ public sealed class ResourceConfigurationTests
             .OfType<KeeperContract.KeeperCommand.AddReadinessTarget>().Single().StopTimeoutMs;
     }
 
+    [Fact]
+    public void Restarts_of_an_address_with_the_value_of_the_default_is_a_change_only_from_version_8()
+    {
+        var omitted = ReadValid("resources:\n  - { name: ip, type: ip, address: 10.0.0.9/24 }");
+        var pinned = ReadValid("resources:\n  - { name: ip, type: ip, address: 10.0.0.9/24, restarts: 3 }");
+
+        var difference = Assert.Single(ConfigurationDifferences.Compare(pinned, omitted.Resources, pinned.Resources));
+        Assert.Contains("restarts 3 (also for a failed check)", difference.File, StringComparison.Ordinal);
+        Assert.Equal(omitted.ResourcesDigest, pinned.ResourcesDigest);
+    }
+
     private static ConfigurationResult Read(string section) =>
         ConfigurationReader.Read("m.yaml", Encoding.UTF8.GetBytes(Nodes + section), null);
 

@@ -31,6 +31,15 @@ public sealed class SuccessorProblemsTests
         Assert.Equal(level, Assert.Single(Detect(NotInstalledOnN2, presentNodes)).Level);
 
     [Fact]
+    public void Standby_with_a_dead_service_is_a_warning_although_another_is_ready()
+    {
+        var problem = Assert.Single(Detect(NotInstalledOnN2 with { NotReady = [new(NodeIdAt(1), NotReadyCause.ServiceDown)] }));
+
+        Assert.Equal(
+            (ProblemLevel.Warning, "web could not fail over to every node: on n2, its health check fails."), (problem.Level, problem.Text));
+    }
+
+    [Fact]
     public void Stopped_resource_needs_no_standby() => Assert.Empty(Detect(NotInstalledOnN2 with { IsStopped = true }));
 
     [Fact]

@@ -60,7 +60,7 @@ internal sealed class StartForecast(FailoverState state, IReadOnlyList<ResourceS
             ? findings.GetValueOrDefault(node)?.NotReady.FirstOrDefault(found => found.Name == each.Name)?.Cause
             : _active[each.Name].NotReady.Where(known => known.Node == node).Select(static NotReadyCause? (known) => known.Cause)
                 .FirstOrDefault()
-        where cause is not (null or NotReadyCause.RouterListening)
+        where cause is not (null or NotReadyCause.RouterListening or NotReadyCause.ServiceDown)
         let reason = NeedsCheck(each, node) ? MissingItem.Describe(each, cause.Value) : MissingItem.DescribeActive(each, cause.Value)
         select each == spec ? reason : $"it needs {each.Name}, and {reason}").FirstOrDefault();
 
