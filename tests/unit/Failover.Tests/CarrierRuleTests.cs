@@ -40,6 +40,14 @@ public sealed class CarrierRuleTests
     }
 
     [Fact]
+    public void Node_whose_check_fails_is_still_better_off()
+    {
+        _cluster[3].ReportNotReady([new NotReadyResource("ip", NotReadyCause.ServiceDown)]);
+
+        Assert.Equal(CarrierRule.PortSpread, SettleGrace());
+    }
+
+    [Fact]
     public void Node_in_standby_is_not_better_off()
     {
         _cluster.SetStandby(3);

@@ -31,11 +31,14 @@ internal sealed class CarrierRule(InstanceCatalog catalog, Candidate[] members, 
     {
         var wish = catalog[address.FindHead()].Wish;
         if (address.FailsAlone || wish.Cause is PlacementCause.Held or PlacementCause.KeptForHold) return false;
-        return members.Any(member => member.Obstacle is null && member.NotReady?.ContainsKey(address.Name) != true
-            && wish.Obstacles.All(obstacle => obstacle.Node != member.Node || IsLesserEvil(obstacle.Kind)));
+        return members.Any(member => member.Obstacle is null
+            && (member.NotReady is not { } faults || !faults.TryGetValue(address.Name, out var cause)
+                || cause == NotReadyCause.ServiceDown)
+            && wish.Obstacles.All(obstacle => obstacle.Node != member.Node || IsLesserEvil(obstacle)));
     }
 
     /// <summary>Such a node is tried once the address has failed here.</summary>
-    private static bool IsLesserEvil(ObstacleKind kind) =>
-        kind is ObstacleKind.Failed or ObstacleKind.WorseConnected or ObstacleKind.Unhealthy or ObstacleKind.NoReadableSecondary;
+    private static bool IsLesserEvil(in Obstacle obstacle) =>
+        obstacle.Kind is ObstacleKind.Failed or ObstacleKind.WorseConnected or ObstacleKind.Unhealthy or ObstacleKind.NoReadableSecondary
+        || obstacle.Detail is NotReadyCause.ServiceDown;
 }
