@@ -15,6 +15,19 @@ public sealed class ResourceProblemsTests
     private static readonly NodeId N2 = new(2);
     private static readonly NodeId N3 = new(3);
 
+    [Fact]
+    public void Start_that_waits_for_a_dead_service_is_one_critical_outage()
+    {
+        var problem = Assert.Single(Detect(CreateResourceStatus(ResourceState.Starting, owner: 2, "its health check fails there") with
+        {
+            Code = ReasonCodes.ServiceDown,
+            NotReady = [new NotReadyNode(N2, NotReadyCause.ServiceDown)],
+            Outlook = new Outlook.Needs(new Remedy(RemedyKind.PrepareNode, N2, "web")),
+        }));
+
+        Assert.Equal((ProblemLevel.Critical, "web cannot start on n2: its health check fails there."), (problem.Level, problem.Text));
+    }
+
     [Theory]
     [InlineData(ResourceState.Stopped, ReasonCodes.HeldNotRunning)]
     [InlineData(ResourceState.Stopped, ReasonCodes.Unspecified)]
