@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Numerics;
 using Membership.Failover;
 using Membership.Links;
 using Membership.Quorum;
@@ -7,10 +8,11 @@ namespace Membership.Node;
 
 /// <summary>The layout of the memory in which a daemon keeps its <see cref="Inheritance"/>. The memory outlives the process.</summary>
 /// <remarks>
-/// Offset 0: the length of the record, a little-endian int32. It is 0 during a write, so a daemon that is killed then leaves nothing.
+/// Offset 0: the length of the record, a little-endian int32.
 /// Offset 4: the format, an int32. Another release that does not know the format inherits nothing.
 /// Offset 8: the host's time at which the daemon last acted, an int64.
 /// Offset 16: the boot id.
+/// Offset 60: the record's CRC-32C. A daemon that is killed during a write leaves nothing.
 /// Offset 64: the record.
 /// </remarks>
 public static class InheritancePage
@@ -19,14 +21,14 @@ public static class InheritancePage
     public const int Bytes = 64 * 1024;
 
     private const int Format = 1;
-    private const int FormatOffset = 4, TimeOffset = 8, BootIdOffset = 16, RecordOffset = 64;
+    private const int FormatOffset = 4, TimeOffset = 8, BootIdOffset = 16, ChecksumOffset = 60, RecordOffset = 64;
 
     /// <summary>Empties the page, and ties it to a boot of the host.</summary>
     public static void Begin(Span<byte> page, ReadOnlySpan<byte> bootId)
     {
-        SetLength(page, 0);
+        BinaryPrimitives.WriteInt32LittleEndian(page, 0);
         BinaryPrimitives.WriteInt32LittleEndian(page[FormatOffset..], Format);
-        bootId.CopyTo(page[BootIdOffset..RecordOffset]);
+        bootId.CopyTo(page[BootIdOffset..ChecksumOffset]);
     }
 
     /// <summary>Replaces the record. One that does not fit leaves the page empty.</summary>
@@ -37,8 +39,8 @@ public static class InheritancePage
         var record = writer.ToArray();
         Stamp(page, now, clock);
         if (record.AsSpan().SequenceEqual(GetRecord(page))) return;
-        SetLength(page, 0);
-        if (record.AsSpan().TryCopyTo(page[RecordOffset..])) SetLength(page, record.Length);
+        BinaryPrimitives.WriteUInt32LittleEndian(page[ChecksumOffset..], GetChecksum(record));
+        BinaryPrimitives.WriteInt32LittleEndian(page, record.AsSpan().TryCopyTo(page[RecordOffset..]) ? record.Length : 0);
     }
 
     /// <summary>Records that the daemon is still acting.</summary>
@@ -46,11 +48,12 @@ public static class InheritancePage
         BinaryPrimitives.WriteInt64LittleEndian(page[TimeOffset..], clock.ToHostTime(now));
 
     internal static bool IsFromBoot(ReadOnlySpan<byte> page, ReadOnlySpan<byte> bootId) =>
-        page.Length == Bytes && page[BootIdOffset..RecordOffset].StartsWith(bootId);
+        page.Length == Bytes && page[BootIdOffset..ChecksumOffset].StartsWith(bootId);
 
     internal static (Inheritance Inheritance, Instant EndedAt) Read(ReadOnlySpan<byte> page, HostClock clock)
     {
-        if (page.Length != Bytes || BinaryPrimitives.ReadInt32LittleEndian(page[FormatOffset..]) != Format)
+        if (page.Length != Bytes || BinaryPrimitives.ReadInt32LittleEndian(page[FormatOffset..]) != Format
+            || BinaryPrimitives.ReadUInt32LittleEndian(page[ChecksumOffset..]) != GetChecksum(GetRecord(page)))
             return (Inheritance.None, default);
         var reader = new StateReader(GetRecord(page));
         var inheritance = Inheritance.Read(ref reader, clock);
@@ -61,11 +64,10 @@ public static class InheritancePage
     private static ReadOnlySpan<byte> GetRecord(ReadOnlySpan<byte> page) =>
         page.Slice(RecordOffset, Math.Clamp(BinaryPrimitives.ReadInt32LittleEndian(page), 0, Bytes - RecordOffset));
 
-    /// <summary>The barriers keep the length from being stored before or after the bytes that it covers.</summary>
-    private static void SetLength(Span<byte> page, int length)
+    private static uint GetChecksum(ReadOnlySpan<byte> record)
     {
-        Interlocked.MemoryBarrier();
-        BinaryPrimitives.WriteInt32LittleEndian(page, length);
-        Interlocked.MemoryBarrier();
+        var checksum = uint.MaxValue;
+        foreach (var each in record) checksum = BitOperations.Crc32C(checksum, each);
+        return checksum;
     }
 }

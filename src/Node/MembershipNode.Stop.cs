@@ -19,9 +19,14 @@ public sealed partial class MembershipNode
     /// <summary>True if a daemon has announced a restart that is not over yet.</summary>
     public bool IsAnyDaemonRestarting => _resources.Failover.RestartingNodes.Count > 0;
 
-    /// <summary>True if the last primary view has ended while another daemon was restarting.</summary>
-    public bool LacksRestartingVote =>
-        !Resources.IsPrimary && Resources.ViewEndedAt != default && _resources.Failover.RestartingNodes.Any(node => node != Self);
+    /// <summary>Returns true if another daemon is restarting, and no member could tell it later what this one has announced.</summary>
+    /// <param name="now">The current time.</param>
+    /// <param name="restartLease">The time for which that daemon is expected back.</param>
+    public bool IsAloneDuringRestart(Instant now, TimeSpan restartLease) =>
+        _resources.Failover.IsOtherDaemonRestarting(restartLease)
+        && (Resources.IsPrimary
+            ? Resources.Members.Count == 1
+            : Resources.ViewEndedAt != default && now < Resources.ViewEndedAt + restartLease);
 
     /// <summary>Returns false once waiting for <see cref="RestartAcknowledgedUntil"/> would only use up the grace.</summary>
     /// <remarks>The lease bridges the witness's decision about a new view.</remarks>

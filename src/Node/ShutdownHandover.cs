@@ -43,6 +43,9 @@ public sealed class ShutdownHandover(MembershipNode node, IHandoverHost host, Sh
     /// <summary>The timeout for the other members to learn of the handover and write it to disk.</summary>
     private static readonly TimeSpan AcknowledgementTimeout = TimeSpan.FromSeconds(3);
 
+    /// <summary>That timeout if the witness is needed. It may have just restarted, and the resources keep their lease meanwhile.</summary>
+    private static readonly TimeSpan WitnessTimeout = TimeSpan.FromSeconds(15);
+
     /// <summary>The timeout for a keeper that was restarted just before this daemon to reconnect.</summary>
     private static readonly TimeSpan KeeperTimeout = TimeSpan.FromSeconds(10);
 
@@ -64,9 +67,11 @@ public sealed class ShutdownHandover(MembershipNode node, IHandoverHost host, Sh
     {
         Beginning,
         AwaitingView,
+        AwaitingPeer,
         AwaitingFencing,
         AwaitingKeeper,
         Announcing,
+        AnnouncedToNobody,
         PreparingRestart,
         Releasing,
         VotingQuietly,
@@ -93,15 +98,26 @@ public sealed class ShutdownHandover(MembershipNode node, IHandoverHost host, Sh
     private Step FindNextStep(Instant now, INodeEffects effects)
     {
         var elapsed = now - _stepBeganAt;
+
+        // A node that ends without the knowledge of a restarting one would be taken for failed, and might be fenced.
+        var isAlone = node.IsAloneDuringRestart(now, CertainRestartLease);
+        var awaitsPeer = isAlone && node.Quorum.IsTwoNode && !_hasReleased;
+        var awaitsRestart = isAlone && kind == ShutdownKind.ForGood && elapsed < CertainRestartLease;
+        var hasLeaseToSpare = now + (RestartLease / 2) < _finalLeaseEnd;
         return _step switch
         {
             Step.Beginning => Begin(now, effects),
             Step.AwaitingView when node.Resources.IsPrimary || !node.CanRestartBeAcknowledged(now) || elapsed >= AcknowledgementTimeout =>
+                Step.AwaitingPeer,
+            Step.AwaitingPeer when !awaitsPeer || elapsed >= CertainRestartLease =>
                 !_hasReleased && node.IsAboutToFence(now) ? Report(HandoverEvent.FencingFirst, Step.AwaitingFencing) : Step.AwaitingKeeper,
             Step.AwaitingFencing when !node.IsAboutToFence(now) || elapsed >= FencingTimeout => Step.AwaitingKeeper,
             Step.AwaitingKeeper when !node.IsAwaitingKeeper || elapsed >= KeeperTimeout => Announce(now, effects),
+            Step.Announcing when awaitsPeer && hasLeaseToSpare => Step.AnnouncedToNobody,
+            Step.AnnouncedToNobody when !awaitsPeer || !hasLeaseToSpare => Step.Announcing,
             Step.Announcing when node.RestartAcknowledgedUntil is { } limit => ExtendLease(now, limit, effects),
-            Step.Announcing when !node.CanRestartBeAcknowledged(now) || elapsed >= AcknowledgementTimeout => GoOnWithoutLease(now, effects),
+            Step.Announcing when !node.CanRestartBeAcknowledged(now)
+                || elapsed >= (node.DoesRestartNeedWitness ? WitnessTimeout : AcknowledgementTimeout) => GoOnWithoutLease(now, effects),
             Step.PreparingRestart when !node.IsPreparingRestart(now) => Step.Complete,
             Step.PreparingRestart when elapsed >= _release.Longest => Report(HandoverEvent.ResourcesNotReleased, Step.Complete),
             Step.Releasing when node.HasReleasedResources => Step.VotingQuietly,
@@ -113,10 +129,7 @@ public sealed class ShutdownHandover(MembershipNode node, IHandoverHost host, Sh
             // The stops may begin only after another daemon's restart lease.
             Step.Voting when elapsed >= _release.Longest + (2 * CertainRestartLease) =>
                 Report(HandoverEvent.LeavingDespiteResources, Step.Storing),
-
-            // A node that leaves without quorum cannot announce its departure, and would be fenced.
-            Step.AwaitingRestart when kind != ShutdownKind.ForGood || !node.LacksRestartingVote
-                || now >= node.Resources.ViewEndedAt + CertainRestartLease => Step.Storing,
+            Step.AwaitingRestart when !awaitsRestart => Step.Storing,
 
             // A later quorum may have only this disk to show that the grants have ended. Without it, that quorum waits for their nodes.
             Step.Storing when node.Replication.IsFullyPersisted || elapsed >= AcknowledgementTimeout =>
@@ -125,8 +138,9 @@ public sealed class ShutdownHandover(MembershipNode node, IHandoverHost host, Sh
             Step.Departing when elapsed >= DepartureTimeout => Report(HandoverEvent.DepartureTimedOut, Step.Complete),
 
             // Whichever node starts first after a stop of the whole cluster must know that the others stopped cleanly, or it fences them.
-            Step.RecordingDepartures when (!node.AreOtherDeparturesDue && node.Replication.IsFullyPersisted)
-                || elapsed >= AcknowledgementTimeout => Step.Complete,
+            Step.RecordingDepartures when !awaitsRestart
+                && ((!node.AreOtherDeparturesDue && node.Replication.IsFullyPersisted) || elapsed >= AcknowledgementTimeout) =>
+                Step.Complete,
             _ => _step,
         };
     }

@@ -165,6 +165,10 @@ public sealed class FailoverNode : IInlineReplicatedTable
     /// <summary>Reports the members of a regular view, quorate or not.</summary>
     public void OnRingView(IEnumerable<NodeId> members) => _confirmations.OnRingView(members);
 
+    /// <summary>Returns true if another daemon is restarting, and has announced at least this time for it.</summary>
+    public bool IsOtherDaemonRestarting(TimeSpan time) =>
+        Table.RestartLeases.Any(lease => lease.Key != _context.Self && lease.Value.Milliseconds >= time.TotalMilliseconds);
+
     /// <summary>Returns true if a restart now would interrupt this node's fencing of another, or make it miss its turn in a pair.</summary>
     public bool IsAboutToFence(Instant now) => _context.IsLive && _fencing.IsAboutToFence(now);
 

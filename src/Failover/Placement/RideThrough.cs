@@ -20,7 +20,7 @@ public sealed class RideThrough
         _context = context;
         _policies = new LeaseExpiryCoordinator(context, keeper);
         _suspensions = new SuspensionCoordinator(context, keeper);
-        Views = new ViewHistory(context, keeper);
+        Views = new MissedViews(context, keeper);
         _graces = new GraceTimers(context);
         _resourceGraces = new ResourceGraceTimers(context);
         _reliability = new LeaseReliability(context);
@@ -29,7 +29,7 @@ public sealed class RideThrough
     /// <summary>The value of <c>timing.grace</c> that is in effect.</summary>
     public TimeSpan Grace => _context.Grace;
 
-    internal ViewHistory Views { get; }
+    internal MissedViews Views { get; }
 
     internal Instant NextDeadline =>
         FailoverNode.Min(FailoverNode.Min(_graces.NextDeadline, _resourceGraces.NextDeadline), _reliability.NextDeadline);

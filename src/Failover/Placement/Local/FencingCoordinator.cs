@@ -65,7 +65,7 @@ internal sealed class FencingCoordinator(LocalContext context, KeeperTracker kee
         from tracker in _trackers.Values
         where tracker is { Need: FencingNeed.Off, AbsenceId: not 0 } && tracker.Turn != FencingTurn.None
         where !context.Table.IsMember(tracker.Target.Node)   // a tracker keeps its need while its order is in flight
-        select KeyValuePair.Create(tracker.Target.Node, tracker.Turn.From);
+        select KeyValuePair.Create(tracker.Target.Node, tracker.Turn.Next(tracker.Turn.From));
 
     /// <inheritdoc cref="FencingPermissions.StartupGraceEnd"/>
     public Instant StartupGraceEnd => _permissions.StartupGraceEnd;

@@ -22,6 +22,9 @@ internal readonly record struct FencingTurn(Instant From, TimeSpan Length, TimeS
     /// <summary>The start of a turn in which an attempt may always begin: the leases must expire and the status be queried first.</summary>
     private static readonly TimeSpan StartWindowMin = TimeSpan.FromSeconds(10);
 
+    /// <summary>No attempt begins before this time, even within a turn. Null if that is <see cref="From"/>.</summary>
+    public Instant? NotBefore { get; init; }
+
     /// <summary>Returns one of a pair's three turns, which begin with the partition and then repeat.</summary>
     public static FencingTurn OfPair(Instant partitionedAt, int number, TimeSpan delay, TimeSpan length) =>
         new(partitionedAt + (delay * number), length, delay * PairRanks.TurnsPerRound);
@@ -29,7 +32,7 @@ internal readonly record struct FencingTurn(Instant From, TimeSpan Length, TimeS
     /// <summary>Returns the time available to an attempt that begins now; zero if none may begin.</summary>
     public TimeSpan LeftAt(Instant now)
     {
-        if (now < From) return TimeSpan.Zero;
+        if (now < From || now < NotBefore) return TimeSpan.Zero;
         if (Every == TimeSpan.Zero) return Length;
         var left = Length - Elapsed(now);
         // A device carries out an accepted order after the turn too, so an attempt begins only in the first half of a long turn.
@@ -38,7 +41,8 @@ internal readonly record struct FencingTurn(Instant From, TimeSpan Length, TimeS
     }
 
     /// <summary>Returns the earliest time, from now on, at which an attempt may begin.</summary>
-    public Instant Next(Instant now) => now < From ? From : LeftAt(now) > TimeSpan.Zero ? now : now + (Every - Elapsed(now));
+    public Instant Next(Instant now) =>
+        now < NotBefore ? Next(NotBefore.Value) : now < From ? From : LeftAt(now) > TimeSpan.Zero ? now : now + (Every - Elapsed(now));
 
     private TimeSpan Elapsed(Instant now) => TimeSpan.FromTicks((now - From).Ticks % Every.Ticks);
 }

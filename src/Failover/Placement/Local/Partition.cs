@@ -13,12 +13,16 @@ namespace Membership.Failover.Local;
 /// <param name="SparedUntil">Until this time the peer does not fence this node, because it waits for the end of a restart.</param>
 internal readonly record struct Partition(Instant From, TimeSpan Delay, TimeSpan LongestTurn, Instant GraceEnd, Instant SparedUntil)
 {
+    /// <summary>The absence began while this host had no daemon. That time is no part of the peer's grace.</summary>
+    public bool IsFoundAfterRestart { get; init; }
+
     /// <param name="leftAt">When the two nodes were last in one view. That precedes <paramref name="now"/> after a restart.</param>
     /// <param name="restartWait">How long the peer waits for this node's announced restart; zero if there is none.</param>
     public static Partition Begin(Instant now, Instant leftAt, FencingPlan plan, TimeSpan grace, TimeSpan restartWait) => new(
         plan.IsUrgentInPair ? leftAt : leftAt + grace, plan.Delay,
         plan.Devices.Select(static target => target.OffWithin).DefaultIfEmpty(plan.Delay).Max(), now + grace,
-        restartWait == TimeSpan.Zero ? leftAt : leftAt + restartWait + plan.Delay);
+        restartWait == TimeSpan.Zero ? leftAt : leftAt + restartWait + plan.Delay)
+    { IsFoundAfterRestart = leftAt < now };
 
     /// <summary>Returns when this node may power off its absent peer.</summary>
     /// <param name="number">The number of this node's first turn.</param>
@@ -29,7 +33,8 @@ internal readonly record struct Partition(Instant From, TimeSpan Delay, TimeSpan
         var unusable = SparedUntil - (From + (Delay * peersNumber));
         if (peersNumber < number && unusable > TimeSpan.Zero && Delay > TimeSpan.Zero)
             number += PairRanks.TurnsPerRound * (int)Math.Ceiling(unusable / (Delay * PairRanks.TurnsPerRound));
-        return FencingTurn.OfPair(From, number, Delay, offWithin < LongestTurn ? offWithin : LongestTurn);
+        var turn = FencingTurn.OfPair(From, number, Delay, offWithin < LongestTurn ? offWithin : LongestTurn);
+        return IsFoundAfterRestart ? turn with { NotBefore = GraceEnd } : turn;
     }
 
     public void Write(StateWriter writer, HostClock clock)
@@ -39,9 +44,11 @@ internal readonly record struct Partition(Instant From, TimeSpan Delay, TimeSpan
         writer.WriteUInt64((ulong)LongestTurn.Ticks);
         clock.Write(writer, GraceEnd);
         clock.Write(writer, SparedUntil);
+        writer.WriteBoolean(IsFoundAfterRestart);
     }
 
     public static Partition Read(ref StateReader reader, HostClock clock) => new(
         clock.Read(ref reader), new TimeSpan((long)reader.ReadUInt64()), new TimeSpan((long)reader.ReadUInt64()), clock.Read(ref reader),
-        clock.Read(ref reader));
+        clock.Read(ref reader))
+    { IsFoundAfterRestart = reader.ReadBoolean() };
 }

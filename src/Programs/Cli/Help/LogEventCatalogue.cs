@@ -147,6 +147,7 @@ internal static class LogEventCatalogue
         new("5020", "information", "the quorum ends with this node, so it stays until the resources of the other nodes have stopped"),
         new("5021", "warning", "this node leaves although resources that depend on its vote have not stopped in time"),
         new("5022", "warning", "the other nodes cannot acknowledge a [restart](resources.md#daemon-restarts), which relies on the grace"),
+        new("5023", "information", "a [restart](resources.md#daemon-restarts) waits until this node has fenced another"),
     ];
 
     private static readonly DocumentationEntry[] LifecycleEvents =

@@ -64,6 +64,7 @@ public sealed class InheritanceStoreTests : IDisposable
     [InlineData(0)]
     [InlineData(4)]
     [InlineData(66)]
+    [InlineData(70)]
     public void Damaged_page_or_another_format_leaves_nothing(int offset)
     {
         Leave();

@@ -5,7 +5,7 @@ namespace Membership.Simulation.Restarts;
 
 /// <summary>An orderly restart of one daemon, which runs beside the steps of a plan.</summary>
 /// <param name="pause">The time from the end of one daemon to the start of the next.</param>
-internal sealed class InsertedRestart(SimulationRun run, SimulatedHost host, long pause)
+internal sealed class InsertedRestart(SimulatedCluster world, SimulatedHost host, long pause)
 {
     private const long PollInterval = SimulationRun.Second / 50;
 
@@ -23,28 +23,28 @@ internal sealed class InsertedRestart(SimulationRun run, SimulatedHost host, lon
     public void ScheduleAfter(long delay)
     {
         IsPending = true;
-        run.World.ScheduleAt(run.World.Now + delay, Begin);
+        world.ScheduleAt(world.Now + delay, Begin);
     }
 
     private void Begin()
     {
         IsPending = host is { IsRunning: true, IsLeaving: false };
         if (!IsPending) return;
-        (BeganAt, MemberCount) = (run.World.Now, host.LastRegularView?.Members.Count);
-        run.World.TraceSink?.Invoke($"---- the daemon of node {host.Id} restarts");
+        (BeganAt, MemberCount) = (world.Now, host.LastRegularView?.Members.Count);
+        world.TraceSink?.Invoke($"---- the daemon of node {host.Id} restarts");
         host.StopForRestart();
-        AwaitExit(run.World.Now);
+        AwaitExit(world.Now);
     }
 
     private void AwaitExit(long began)
     {
-        if (host.IsLeaving) run.World.ScheduleAt(run.World.Now + PollInterval, () => AwaitExit(began));
-        else run.World.ScheduleAt(run.World.Now + pause, () => StartNext(began));
+        if (host.IsLeaving) world.ScheduleAt(world.Now + PollInterval, () => AwaitExit(began));
+        else world.ScheduleAt(world.Now + pause, () => StartNext(began));
     }
 
     private void StartNext(long began)
     {
-        (IsPending, EndedAt) = (false, run.World.Now);
+        (IsPending, EndedAt) = (false, world.Now);
         if (!host.WasOffSince(began)) host.Start(hasDisk: true);
     }
 }

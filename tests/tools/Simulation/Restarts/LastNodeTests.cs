@@ -47,6 +47,22 @@ public sealed class LastNodeTests
         Assert.False(Peer.RunsService("web"));
     }
 
+    [Fact]
+    public void Restart_waits_for_a_witness_that_has_just_restarted()
+    {
+        _cluster.Witness!.SetReachable(Last.NodeIndex, false);
+        var restart = new InsertedRestart(_cluster.World, Last, Second);
+        restart.ScheduleAfter(0);
+        _cluster.Wait(Second);
+        _cluster.Witness.Restart();
+        _cluster.Witness.SetReachable(Last.NodeIndex, true);
+
+        _cluster.Await("the restart", () => restart.IsPending ? "it is under way" : null);
+        _cluster.Wait(3 * Second);
+
+        Assert.True(Last.ServesResource("web"));
+    }
+
     [Theory]
     [InlineData(true)]
     [InlineData(false)]

@@ -56,7 +56,7 @@ internal sealed class RestartWorkload(SimulationRun run) : ServingWorkload(run)
         var hasRestart = ++_stepNumber == GetSetting("restart-step");
         if (hasRestart)
         {
-            _restart = new InsertedRestart(Run, Hosts[(int)GetSetting("restart-node") - 1], (long)(GetSetting("restart-for") * Second));
+            _restart = new InsertedRestart(World, Hosts[(int)GetSetting("restart-node") - 1], (long)(GetSetting("restart-for") * Second));
             _restart.ScheduleAfter((long)(GetSetting("restart-at") * Second));
         }
 

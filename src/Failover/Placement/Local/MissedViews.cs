@@ -7,7 +7,7 @@ namespace Membership.Failover.Local;
 /// A restart loses the grants that only a lease protects. The table is complete nevertheless if each primary view without this node had a
 /// member that is here and has not restarted. A member whose host has been in no primary view without this one has nothing to forget.
 /// </remarks>
-internal sealed class ViewHistory(LocalContext context, KeeperTracker keeper)
+internal sealed class MissedViews(LocalContext context, KeeperTracker keeper)
 {
     private readonly SortedDictionary<NodeId, Attendance> _lastViews = [];
 
