@@ -1,4 +1,5 @@
 using Membership.Links;
+using Membership.Quorum;
 
 namespace Membership.Failover.Local;
 
@@ -10,6 +11,7 @@ namespace Membership.Failover.Local;
 internal sealed class MissedViews(LocalContext context, KeeperTracker keeper)
 {
     private readonly SortedDictionary<NodeId, Attendance> _lastViews = [];
+    private WitnessGrantId _witnessGrant;   // with which the last primary view began
 
     // These stand for the instances of a keeper that has not reported its inventory yet.
     private Instant _inheritedUnprovenAt = Instant.Never;
@@ -22,7 +24,7 @@ internal sealed class MissedViews(LocalContext context, KeeperTracker keeper)
     public void Inherit(ViewMemory memory)
     {
         foreach (var (node, attendance) in memory.LastViews) _lastViews[node] = attendance;
-        _inheritedUnprovenAt = memory.UnprovenAt;
+        (_inheritedUnprovenAt, _witnessGrant) = (memory.UnprovenAt, memory.WitnessGrant);
     }
 
     public ViewMemory Remember()
@@ -34,7 +36,7 @@ internal sealed class MissedViews(LocalContext context, KeeperTracker keeper)
             if (at > unprovenAt) unprovenAt = at.Value;
         }
 
-        return new ViewMemory([.. _lastViews], unprovenAt);
+        return new ViewMemory([.. _lastViews], unprovenAt, _witnessGrant);
     }
 
     /// <summary>Applies what the previous daemon knew to the instances of the first inventory, before the table learns of them.</summary>
@@ -59,6 +61,7 @@ internal sealed class MissedViews(LocalContext context, KeeperTracker keeper)
 
         if (!isComplete) _inheritedUnprovenAt = Instant.Never;
         (_hasMissedView, _hasHadView) = (_hasMissedView || hasMissedView, true);
+        _witnessGrant = context.Table.Quorum?.OwnWitnessGrant ?? default;
         foreach (var member in members) _lastViews[member.Node] = new Attendance(member.Incarnation, era);
     }
 
@@ -78,8 +81,11 @@ internal sealed class MissedViews(LocalContext context, KeeperTracker keeper)
                    && (member.Node == context.Self || shared.Incarnation == member.Incarnation || shared == member.Report.LastView)
                select member.Node,
         ];
+
+        // A node stays possibly active for a grant that it had long ago, which says nothing about the time since the last view.
+        var hasNoneActed = quorum.PossiblyActiveAbsentNodes.Count == 0
+            || (members.Count == 1 && quorum.LastWitnessGrantWithoutSelf?.IsAtOrBefore(_witnessGrant) == true);
         return quorum.NodesQuorateAlone.All(remembering.Contains)
-            && (!quorum.IsQuorumWithout(remembering)
-                || (remembering.Count == members.Count && quorum.PossiblyActiveAbsentNodes.Count == 0));
+            && (!quorum.IsQuorumWithout(remembering) || (remembering.Count == members.Count && hasNoneActed));
     }
 }

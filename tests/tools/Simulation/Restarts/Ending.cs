@@ -14,6 +14,9 @@ public enum Excuse
     /// <summary>An absent node could get a last-man-standing witness's votes, so the resources move to another member.</summary>
     LastManWitness,
 
+    /// <summary>The quorum needs the restarting node, and another returns first. The two could have had a quorum of their own.</summary>
+    ReturningNode,
+
     /// <summary>Under protocol version 7, a frozen process on another node cannot resume.</summary>
     EarlierProtocol,
 }
@@ -33,9 +36,7 @@ internal sealed record Ending(string Fenced, string Running, IReadOnlyDictionary
 
     /// <summary>Returns what allows that difference. Some circumstances allow only further stops.</summary>
     public Excuse FindExcuse(Ending plain) =>
-        Excuse is Excuse.LastManWitness or Excuse.EarlierProtocol && (Fenced, Running) != (plain.Fenced, plain.Running)
-            ? Excuse.None
-            : Excuse;
+        Excuse is Excuse.Tie or Excuse.SecondFailure || (Fenced, Running) == (plain.Fenced, plain.Running) ? Excuse : Excuse.None;
 
     public override string ToString() =>
         $"fenced [{Fenced}], running [{Running}], starts [{string.Join(' ', Starts.Select(static each => $"{each.Key}={each.Value}"))}]";

@@ -23,6 +23,7 @@ public sealed class RestartTests(ITestOutputHelper output)
     [InlineData(Witness, "hang node=1", "2 3")]
     [InlineData(Witness, "power-loss node=2", "1 10")]
     [InlineData(Witness + ";old-witness yes;wait-for-all yes", "power-loss node=2", "1 10")]
+    [InlineData(Witness + ";old-witness yes;proof none", "split node=2;power-loss node=1", "2 20")]
     [InlineData(Witness + ";proof none", "split node=2", "1 10")]
     [InlineData(Witness + ";proof none;old-witness yes;copies yes", "split node=2", "1 10")]
     [InlineData(Witness, "witness-off node=1;power-loss node=2", "1 2")]
@@ -37,6 +38,7 @@ public sealed class RestartTests(ITestOutputHelper output)
     [InlineData(Witness, "split node=2", "1 -0.5", Excuse.Tie)]
     [InlineData(Witness + ";proof watchdog", "power-loss node=1", "2 -0.5", Excuse.SecondFailure)]
     [InlineData("quorum witness-last-man", "stop node=3", "1 10", Excuse.LastManWitness)]
+    [InlineData("proof none", "shutdown node=3;boot node=3", "2 -2", Excuse.ReturningNode)]
     [InlineData("protocol 7", "stop node=3", "2 10", Excuse.EarlierProtocol)]
     public void Restart_makes_a_named_difference(string settings, string steps, string restart, Excuse excuse) =>
         Assert.Equal(excuse, Compare(settings, steps, restart)?.Excuse);

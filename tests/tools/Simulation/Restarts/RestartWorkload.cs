@@ -78,6 +78,7 @@ internal sealed class RestartWorkload(SimulationRun run) : ServingWorkload(run)
         if (overlaps && mayActAlone && kind is not ("join" or "boot" or "standby"))
             return kind is "cut" or "split" ? Excuse.Tie : Excuse.SecondFailure;
         if (Run.Quorum.Witness == WitnessAlgorithm.LastManStanding && restart.MemberCount == Hosts.Count - 1) return Excuse.LastManWitness;
+        if (overlaps && kind is "join" or "boot" && restart.MemberCount < Hosts.Count) return Excuse.ReturningNode;
         return Hosts.Any(static host => host.SupportedProtocolVersion < ProtocolVersions.Newest) ? Excuse.EarlierProtocol : Excuse.None;
     }
 
