@@ -7,7 +7,10 @@ public sealed partial class Run
 {
     private static readonly TimeSpan DiskCheckInterval = TimeSpan.FromSeconds(1);
 
-    /// <summary>A repair is often a series of commands, so the wait outlasts a short gap between two of them.</summary>
+    /// <summary>Until a process has been seen, the checks are frequent, because a restore may open each file only for a moment.</summary>
+    private static readonly TimeSpan FirstDiskChecksInterval = TimeSpan.FromMilliseconds(170);
+
+    /// <summary>A repair is often a series of commands, so the disk must be unused for longer than a gap between two of them.</summary>
     private static readonly TimeSpan DiskIdleTimeMin = TimeSpan.FromSeconds(5);
 
     private static readonly StopCause DiskWaitEnded =
@@ -20,6 +23,7 @@ public sealed partial class Run
         if (_stopRequest is { } request) EndUntouched(request);
         else
         {
+            _diskUsedAt = Now.Ns;
             Enter(RunPhase.AwaitingIdleDisk);
             Resource.BeginCheckDisk();
         }
@@ -34,13 +38,14 @@ public sealed partial class Run
             ReportProblem(Trouble.DiskInUse, obstacle);
         }
 
-        if (_problem is null)
+        if (Now.Since(_diskUsedAt) < DiskIdleTimeMin)
+            Arm(RunTimer.DiskCheck, _problem is null ? FirstDiskChecksInterval : DiskCheckInterval);
+        else if (_problem is not null) EndUntouched(DiskWaitEnded);
+        else
         {
             Record = Record with { AwaitsIdleDisk = false };
             Effects.Save();
             Enter(RunPhase.Saving);
         }
-        else if (Now.Since(_diskUsedAt) >= DiskIdleTimeMin) EndUntouched(DiskWaitEnded);
-        else Arm(RunTimer.DiskCheck, DiskCheckInterval);
     }
 }

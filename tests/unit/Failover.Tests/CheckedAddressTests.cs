@@ -28,6 +28,8 @@ public sealed class CheckedAddressTests
     [InlineData("with=db", RunFailureKind.StartTimedOut, 2)]
     [InlineData("with=db restarts=0", RunFailureKind.CheckFailed, 2)]
     [InlineData("with_copy=web prefer=1,2", RunFailureKind.CheckFailed, 1)]
+    [InlineData("with=v4; v4 type=ip prefer=1,2", RunFailureKind.CheckFailed, 2)]
+    [InlineData("with=v4; v4 type=ip with=db", RunFailureKind.CheckFailed, 1)]
     public void Address_that_runs_with_a_service_gives_it_one_start_timeout(string options, RunFailureKind kind, int owner)
     {
         var cluster = FailoverTestCluster.CreateFormed(3, $"db prefer=1,2; web copies=1,2; front type=ip {options}");

@@ -152,6 +152,51 @@ public sealed class RepairTests
     }
 
     [Fact]
+    public void Prerequisite_of_an_address_that_returns_on_another_node_moves_the_group()
+    {
+        var cluster = FailoverTestCluster.CreateFormed(2, $"{Disk}; vip type=ip with=data");
+        cluster.RunForSeconds(30);
+        foreach (var node in cluster.Nodes) node.FailingResources.Add("vip");
+        cluster[1].FailResource("vip");
+        cluster.RunForSeconds(10);
+
+        cluster[1].RepairResource("vip");
+        cluster.RunForSeconds(1);
+
+        Assert.Equal("data@1 running; vip@1 running", cluster.ResourceStatesText);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Change_of_the_services_settings_does_not_let_the_disk_fail_back(bool isStopped)
+    {
+        var cluster = FailEverywhere($"{Disk} failback=always; db unit=db with=data");
+        cluster[2].UseMount("/a");
+        if (isStopped) cluster.ActOnResource("db", ResourceAction.Stop);
+
+        cluster.ReloadResources($"{Disk} failback=always; db unit=other with=data");
+        cluster.RunForSeconds(120);
+
+        AssertDiskStayed(cluster);
+    }
+
+    [Fact]
+    public void New_member_that_has_failed_does_not_keep_its_group_from_failing_over()
+    {
+        var cluster = FailoverTestCluster.CreateFormed(2, Group);
+        cluster.RunForSeconds(30);
+        foreach (var node in cluster.Nodes) node.FailingResources.Add("report");
+        cluster.ReloadResources($"{Group}; report with=data");
+        cluster.RunForSeconds(30);
+
+        cluster[1].FailResource("db");
+        cluster.RunForSeconds(1);
+
+        AssertRuns(cluster, node: 2);
+    }
+
+    [Fact]
     public void Node_that_has_not_been_tried_gets_the_group_only_after_a_retry_has_found_the_disk_unused()
     {
         var cluster = FailoverTestCluster.CreateFormed(3, Group);

@@ -22,10 +22,20 @@ public sealed class IdleDiskTests
     public void Unused_disk_lets_the_start_begin_once_the_next_keeper_would_adopt_it()
     {
         _db.Complete(TestAction.CheckDisk);
-        _host.Flush();
+        for (var second = 1; second <= 5; second++) Check(null);
 
         Assert.Equal([TestAction.Start], _db.Pending);
         Assert.False(Assert.Single(_host.StateFile).AwaitsIdleDisk);
+    }
+
+    [Fact]
+    public void Restore_that_pauses_at_the_first_check_is_seen_by_a_later_one()
+    {
+        _db.Complete(TestAction.CheckDisk);
+        for (var second = 1; second <= 5; second++) Check(second == 3 ? InUse : null);
+
+        Assert.Equal(RunPhase.AwaitingIdleDisk, _db.Run.Phase);
+        Assert.Equal(Trouble.DiskInUse, Assert.Single(_host.Events.OfType<KeeperEvent.Troubled>()).Trouble);
     }
 
     [Fact]

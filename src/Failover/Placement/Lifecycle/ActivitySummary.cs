@@ -30,7 +30,7 @@ internal static class ActivitySummary
             IsPinnedByHold = isPinnedByHold,
             HeldFollower = grant is null && adoptableOn is null ? FindHeldFollower(catalog, entry.Instance) : null,
             FailsAlone = entry.Instance.FailsAlone,
-            KeepsGroupOn = entry.Instance.FailsAlone || record.IsUnproven ? null : RepairRule.FindActiveRepair(catalog, entry),
+            KeepsGroupOn = entry.Instance.FailsAlone ? null : RepairRule.FindActiveRepair(catalog, entry),
             IsInSet = isInSet,
             SetHolder = isIdleSetHead ? AddressSets.FindHolder(catalog, entry.Instance) : null,
             IsUnproven = record.IsUnproven,

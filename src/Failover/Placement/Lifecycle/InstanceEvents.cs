@@ -1,4 +1,5 @@
 using Membership.Failover.Activity;
+using Membership.Failover.Planner;
 using Membership.Links;
 using Membership.Quorum;
 
@@ -77,7 +78,9 @@ internal static class InstanceEvents
         record.RenamedFrom = null;   // The keeper could not take the service over, so that is stopped and started.
         if (!ended.HasFailed || ended.LeaseEnded || wasSuperseded || wasStoppedByHand) return;
         var count = record.Failures.TryGetValue(node, out var before) ? before.Count : 0;
-        var kind = IsServiceDown(entry.Spec, ended.Failure, catalog.Activity.ProtocolVersion) ? RunFailureKind.ServiceDown : ended.Failure;
+        var kind = IsServiceDown(entry.Instance, ended.Failure, catalog.Activity.ProtocolVersion)
+            ? RunFailureKind.ServiceDown
+            : ended.Failure;
         record.Failures[node] = new ResourceFailure(catalog.Activity.Nodes.Keepers[node].Incarnation, count + 1, ended.Reason, kind);
         record.Restart = entry.HasFailedOn(node) || record.IsStopped ? null : (node, ended.StartNumber);
 
@@ -93,14 +96,17 @@ internal static class InstanceEvents
 
     /// <summary>Restarting an address cannot repair the service that it checks, and each attempt takes a whole start timeout.</summary>
     /// <remarks>A service that the address runs with gets one such timeout, because it may be coming up after a restart.</remarks>
-    private static bool IsServiceDown(ResourceSpec spec, RunFailureKind? failure, uint protocolVersion) =>
-        spec is { Capabilities.IsAddress: true, HasConfiguredRestarts: false } && failure switch
+    private static bool IsServiceDown(Instance instance, RunFailureKind? failure, uint protocolVersion) =>
+        instance.Spec is { Capabilities.IsAddress: true, HasConfiguredRestarts: false } && failure switch
         {
             RunFailureKind.StartTimedOut => true,
-            RunFailureKind.CheckFailed => protocolVersion < ProtocolFeatures.CheckedAddresses
-                || (spec.WithCopy.Count == 0 && (spec.With is null || spec.IsIndependent)),
+            RunFailureKind.CheckFailed => protocolVersion < ProtocolFeatures.CheckedAddresses || !RunsWithService(instance),
             _ => false,
         };
+
+    private static bool RunsWithService(Instance address) => address.Spec.WithCopy.Count > 0
+        || (address is { Leader: { } leader, Spec.IsIndependent: false }
+            && (!leader.Spec.Capabilities.IsAddress || RunsWithService(leader)));
 
     /// <summary>Forgets old failures. A waiting follower is tried again beside its group, and does not take the group elsewhere.</summary>
     public static void OnResetFailures(InstanceCatalog catalog, InstanceEntry entry)

@@ -56,8 +56,9 @@ internal sealed class TroubleReporter(LocalContext context)
     {
         foreach (var name in _restored.ToArray())
         {
-            // The name stays in the set until the table has the failure. Only an operator may end a repair.
-            if (context.FindInstance(name) is not { HasFailuresHere: true, IsUnderRepair: false }) continue;
+            // The name stays in the set until the table has the failure. Only an operator may end a repair, but an address has no data.
+            if (context.FindInstance(name) is not { HasFailuresHere: true } instance) continue;
+            if (instance is { IsUnderRepair: true, Spec.Capabilities.IsAddress: false }) continue;
             _restored.Remove(name);
             effects.Submit(new Operation.ResourceCommand(name, ResourceAction.Clear, context.Self));
         }

@@ -97,7 +97,11 @@ internal sealed class PlacementPlanner(IReadOnlyList<PlacementFacts> facts, Cand
         if (FindFixedWish(own) is not null) return null;
         if (own.MovedTo is { } moved && Filter.FindEligiblePreferringReady(group.FindAll(HasInfluence)).Eligible.Contains(IndexOf(moved)))
             return null;
-        var (eligible, obstacles) = Filter.FindEligible([head], mustBeReady: false);
+
+        // A new or changed member may only be mistyped, so it does not keep the others from failing over.
+        var isProven = group.Exists(member => facts[member.Index] is { IsUnproven: false } each && each.KeepsGroupOn == holder);
+        var (eligible, obstacles) =
+            Filter.FindEligible(isProven ? [head] : group.FindAll(member => member == head || HasInfluence(member)), mustBeReady: false);
         return eligible.Contains(IndexOf(holder)) ? new Wish(holder, own.HolderCause, obstacles) : null;
     }
 

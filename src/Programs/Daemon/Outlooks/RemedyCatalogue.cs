@@ -59,8 +59,8 @@ internal sealed class RemedyCatalogue(
                 + ", then clear the failures",
                 $"mbr resource clear {name}"),
             RemedyKind.FreeDisk => Do(
-                $"Let those processes on {node} finish, or end them. {name} then starts by itself, unless `mbr resource stop {name}` "
-                + "keeps it down"),
+                $"If they repair it, first run `mbr resource stop {name}`, which keeps {name} down. Otherwise it starts by itself once "
+                + $"those processes on {node} have ended"),
             RemedyKind.IgnoreDiskUsers => With(
                 Do($"Start {name} beside those processes", $"mbr resource clear {name}"), "they do not change its data",
                 "if it fails again, its group moves, which ends them"),
