@@ -36,7 +36,7 @@ public sealed class DaemonRestartTests(ITestOutputHelper output)
         await lab.WaitUntilAsync("n1", "mbr quorum status | grep '2 of 3 votes'");
 
         lab.Run("n1", "systemctl restart membershipd");
-        await lab.WaitUntilAsync("n1", "why=$(mbr why web); grep chosen <<<$why; ! grep 'while its daemon' <<<$why");
+        await lab.WaitUntilAsync("n1", "why=$(mbr why web); grep chosen <<<$why; ! grep 'while the daemon restarts' <<<$why");
         Assert.Contains("keep running", lab.ReadJournal("n1", "--unit", "membershipd"), StringComparison.Ordinal);
         Assert.DoesNotContain("frozen", lab.ReadJournal("n1", "--unit", "membership-keeper"), StringComparison.Ordinal);
 
