@@ -36,7 +36,9 @@ internal sealed record Ending(string Fenced, string Running, IReadOnlyDictionary
 
     /// <summary>Returns what allows that difference. Some circumstances allow only further stops.</summary>
     public Excuse FindExcuse(Ending plain) =>
-        Excuse is Excuse.Tie or Excuse.SecondFailure || (Fenced, Running) == (plain.Fenced, plain.Running) ? Excuse : Excuse.None;
+        Excuse is Excuse.ReturningNode or Excuse.EarlierProtocol && (Fenced, Running) != (plain.Fenced, plain.Running)
+            ? Excuse.None
+            : Excuse;
 
     public override string ToString() =>
         $"fenced [{Fenced}], running [{Running}], starts [{string.Join(' ', Starts.Select(static each => $"{each.Key}={each.Value}"))}]";
