@@ -11,8 +11,8 @@ public class IdealTests
     /// Pins the number of schedules, because a drop can mean that the search has lost coverage. Update the numbers after a protocol change.
     /// </summary>
     [Theory]
-    [InlineData("ideal-formation-2", 2430)]
-    [InlineData("ideal-crash-2", 481)]
+    [InlineData("ideal-formation-2", 2433)]
+    [InlineData("ideal-crash-2", 487)]
     [InlineData("ideal-cut-2", 538)]
     [InlineData("ideal-loss-join-2", 26)]
     [InlineData("ideal-loss-commit-token-2", 53)]
