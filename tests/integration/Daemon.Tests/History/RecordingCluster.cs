@@ -1,8 +1,12 @@
 using Membership.Configuration;
+using Membership.Daemon.Alerts;
 using Membership.Daemon.Fencing;
 using Membership.Daemon.History;
 using Membership.Daemon.Infrastructure;
+using Membership.Daemon.Problems;
+using Membership.Daemon.Resources;
 using Membership.Daemon.Ring;
+using Membership.Daemon.Tests.Problems;
 using Membership.Failover.Tests;
 using Membership.Links;
 using Membership.Node;
@@ -20,6 +24,7 @@ internal sealed class RecordingCluster : IDisposable
     private readonly CurrentConfiguration _configuration;
     private readonly Dictionary<TestNode, (HistoryEntryBuilder Builder, List<HistoryEntry> Entries, FencingHistory Fencing)> _recorders =
         [];
+    private readonly Dictionary<TestNode, ResourceHistory> _states = [];
     private readonly FakeTimeProvider _clock = new(Start);
     private TimeSpan _sinceToken;
 
@@ -53,6 +58,17 @@ internal sealed class RecordingCluster : IDisposable
     /// <summary>Returns a node's last entry about the state of a resource.</summary>
     public HistoryEntry LastState(int node, string name) =>
         History(node).Last(entry => entry.Kind is HistoryEntry.ResourceKind or HistoryEntry.TransitionKind && entry.About[0] == name);
+
+    public IEnumerable<AlertEvent> Alerts(int node) => History(node).SelectMany(HistoryAlerts.From);
+
+    /// <summary>Returns the problems of outages and failures, as a node detects them now.</summary>
+    public IEnumerable<Problem> DetectProblems(int node)
+    {
+        var facts = new ProblemFactsBuilder(3, node).Facts;
+        // Not null: the builder always has a ring.
+        facts = facts with { Resources = _states[Cluster[node]].Current, Ring = facts.Ring! with { Now = Cluster.Now } };
+        return OutageProblems.Detect(facts).Concat(ResourceProblems.Detect(facts));
+    }
 
     public IReadOnlyList<FencingRecord> FencingRecords(int node) => _recorders[Cluster[node]].Fencing.Records;
 
@@ -116,8 +132,10 @@ internal sealed class RecordingCluster : IDisposable
         _clock.SetUtcNow(Now);
         fencing.Load();
         _recorders[node] = (builder, entries, fencing);
+        _states[node] = new ResourceHistory();
         node.StatePublished = state =>
         {
+            _states[node].Add(state, System.Diagnostics.Stopwatch.GetTimestamp(), Cluster.Now);
             entries.AddRange(builder.CreateEntries(state, Now));
             _clock.SetUtcNow(Now);
             fencing.Update(state);
