@@ -157,6 +157,10 @@ public abstract partial record KeeperEvent
         /// <summary>How the resource itself has failed. Null if it has not.</summary>
         [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
         public RunFailureKind? Failure { get; init; }
+
+        /// <summary>The time since the run began to fail its checks. 0 if no check had failed before the one that ended it.</summary>
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+        public uint FailingMs { get; init; }
     }
 
     /// <summary>
@@ -196,6 +200,10 @@ public abstract partial record KeeperEvent
         /// <summary>A package upgrade has stopped the unit, and the keeper starts it when the upgrade has finished.</summary>
         [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
         public bool AwaitsPackageUpgrade { get; init; }
+
+        /// <inheritdoc cref="Stopped.FailingMs"/>
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+        public uint FailingMs { get; init; }
     }
 
     /// <summary>
@@ -279,12 +287,16 @@ public sealed record RunStatus(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public RunFailureKind? Failure { get; init; }
 
+    /// <inheritdoc cref="KeeperEvent.Stopped.FailingMs"/>
+    [JsonIgnore]
+    public uint FailingMs { get; init; }
+
     [JsonIgnore]
     public bool HasEnded => State is RunState.Stopped or RunState.Failed;
 
     /// <summary>Returns the event that reports the end of the run.</summary>
     public KeeperEvent.Stopped ToStopped() =>
-        new(Name, StartNumber, Reason, State is RunState.Failed, LeaseEnded) { InDoubt = InDoubt, Failure = Failure };
+        new(Name, StartNumber, Reason, State is RunState.Failed, LeaseEnded) { InDoubt = InDoubt, Failure = Failure, FailingMs = FailingMs };
 }
 
 /// <summary>The lifecycle state of a run.</summary>

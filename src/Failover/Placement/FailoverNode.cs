@@ -261,10 +261,12 @@ public sealed class FailoverNode : IInlineReplicatedTable
             case KeeperEvent.Running running: OnStarted(running.Name, running.StartNumber, effects); break;
             case KeeperEvent.Stopped stopped:
                 if (stopped.InDoubt) effects.Submit(new Operation.ProbeRequired(stopped.Name));
+                if (stopped.FailingMs > 0) effects.Submit(new Operation.Failing(stopped.Name, stopped.StartNumber, stopped.FailingMs));
                 var ended = new Operation.Ended(stopped.Name, stopped.StartNumber, stopped.Failed, stopped.LeaseEnded, stopped.Reason);
                 OnEnded(ended with { Failure = stopped.Failure }, effects);
                 break;
             case KeeperEvent.Troubled(var name, var number, var trouble, var reason) troubled:
+                if (troubled.FailingMs > 0) effects.Submit(new Operation.Failing(name, number, troubled.FailingMs));
                 OnTroubled(new Operation.Troubled(name, number, trouble, reason)
                 {
                     SurvivesFencing = troubled.SurvivesFencing,
@@ -697,7 +699,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
     private static bool IsForHistory(Operation operation) =>
         operation is Operation.Ended or Operation.Leaving or Operation.Departure or Operation.RestartAnnounced or Operation.FenceFinished
             or Operation.FenceExpired or Operation.NodeProvedDown or Operation.ConfirmAbsence or Operation.PoweredOn
-            or Operation.ResourceCommand { Action: ResourceAction.Clear };
+            or Operation.Failing or Operation.Resumed or Operation.ResourceCommand { Action: ResourceAction.Clear };
 
     internal static Instant Min(Instant left, Instant right) => left < right ? left : right;
 }

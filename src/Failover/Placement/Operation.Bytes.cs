@@ -76,6 +76,11 @@ public abstract partial record Operation
                 writer.WriteBoolean(left.IsStop);
                 writer.WriteUInt32(left.Milliseconds);
                 break;
+            case Failing failing:
+                WriteHeader(writer, 97, failing.Name);
+                writer.WriteUInt64(failing.StartNumber);
+                writer.WriteUInt32(failing.Milliseconds);
+                break;
             case CheckPassed passed:
                 WriteHeader(writer, 95, passed.Name);
                 writer.WriteString(passed.Settings);
@@ -139,6 +144,10 @@ public abstract partial record Operation
                 writer.WriteNodeId(leaseEnded.Node);
                 writer.WriteUInt64(leaseEnded.Incarnation);
                 break;
+            case Resumed resumed:
+                WriteHeader(writer, 98, resumed.Names);
+                writer.WriteUInt32(resumed.Milliseconds);
+                break;
             case KeeperLeaving: writer.WriteByte(44); break;
             default: return false;
         }
@@ -180,6 +189,8 @@ public abstract partial record Operation
             93 => ReadTroubled(ref reader) with { AwaitsPackageUpgrade = true },
             94 => new TimeLeft(reader.ReadString(), reader.ReadUInt64(), reader.ReadBoolean(), reader.ReadUInt32()),
             95 => new CheckPassed(reader.ReadString(), reader.ReadString()),
+            97 => new Failing(reader.ReadString(), reader.ReadUInt64(), reader.ReadUInt32()),
+            98 => new Resumed(reader.ReadStrings(), reader.ReadUInt32()),
             BatchKind => ReadBatch(ref reader),
             var kind when kind >= CopyOperationCodec.FirstKind => CopyOperationCodec.Read(kind, ref reader),
             var kind when kind >= ActivityOperationCodec.FirstKind => ActivityOperationCodec.Read(kind, ref reader),

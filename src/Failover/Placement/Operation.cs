@@ -124,6 +124,14 @@ public abstract partial record Operation
     /// <remarks>It changes no table, so the sender repeats it in each view.</remarks>
     public sealed record TimeLeft(string Name, ulong StartNumber, bool IsStop, uint Milliseconds) : Operation;
 
+    /// <summary>For how long a resource had failed its checks before the trouble or the end that the sender reports next.</summary>
+    /// <remarks>Only the timeline uses it. It changes no table, so members on release 0.3.0 may ignore it.</remarks>
+    public sealed record Failing(string Name, ulong StartNumber, uint Milliseconds) : Operation;
+
+    /// <summary>The sender's keeper resumes resources that have been frozen or silenced for this long, for want of a lease.</summary>
+    /// <remarks>Only the timeline uses it, like <see cref="Failing"/>.</remarks>
+    public sealed record Resumed(IReadOnlyList<string> Names, uint Milliseconds) : Operation;
+
     /// <summary>The sender's keeper accepts no more starts, but still stops the resources that it holds.</summary>
     public sealed record KeeperLeaving : Operation;
 

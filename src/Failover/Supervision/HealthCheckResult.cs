@@ -34,6 +34,9 @@ public sealed record HealthCheckResult(Health Health, string Message, bool IsAli
     /// <inheritdoc cref="KeeperContract.KeeperEvent.Troubled.AwaitsPackageUpgrade"/>
     public bool AwaitsPackageUpgrade { get; init; }
 
+    /// <summary>The time since the first of the failed checks that have led to this result.</summary>
+    public TimeSpan FailingFor { get; init; }
+
     /// <summary>How long <see cref="Health.Transitioning"/> may last, or null for the time of one stop and one start.</summary>
     public TimeSpan? TransitionTimeout { get; init; }
 }

@@ -15,6 +15,7 @@ public sealed partial class Run
     private CheckSeries _series;
     private (int Count, long Since) _unanswered;   // the latest consecutive checks of the series that got no response
     private long _expiryCountAtCheck;
+    private long? _failingSince;   // null unless checks had shown a fault before it was reported
     private KeeperCommand.SetHold? _release;   // kept until the resource is found healthy under its recorded settings
 
     private enum CheckStep
@@ -143,6 +144,7 @@ public sealed partial class Run
     private void OnMonitorChecked(HealthCheckResult result)
     {
         _unanswered.Count = result.Health is Health.NoResponse ? _unanswered.Count + 1 : 0;
+        _failingSince = result.Health is Health.Healthy ? null : _failingSince ?? FindFirstFailedCheck(result);
 
         // A check that overlapped a hold is repeated, because the operator may have changed the resource since it began.
         var isBinding = !Record.IsOnHold && !_series.IsOutdated;
@@ -157,6 +159,12 @@ public sealed partial class Run
             else WaitForCheck(limit: null);
         }
     }
+
+    /// <summary>A check without an answer says nothing about the service until it counts as a failure.</summary>
+    private long? FindFirstFailedCheck(HealthCheckResult result) =>
+        result.FailingFor > TimeSpan.Zero || result.Health is Health.Transitioning ? Now.After(-result.FailingFor)
+        : result.Health is Health.NoResponse && IsConclusive(result) ? _unanswered.Since
+        : null;
 
     private bool IsConclusive(HealthCheckResult result) => result.Health switch
     {

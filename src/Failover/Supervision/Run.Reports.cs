@@ -16,11 +16,13 @@ public sealed partial class Run
 
     internal bool IsStuck => _problem is { Kind: Trouble.Stuck };
 
+    private uint FailingMs => _failingSince is { } since ? (uint)Math.Min(Now.Since(since).TotalMilliseconds, uint.MaxValue) : 0;
+
     internal RunStatus Describe()
     {
         var status = new RunStatus(Record.Name, Record.StartNumber, Record.State, _description, _hasEndedWithoutLease);
         if (Phase is RunPhase.Ended)
-            return status with { InDoubt = _outcome.IsInDoubt, Failure = Cause.IsResourceFailure ? Failure : null };
+            return status with { InDoubt = _outcome.IsInDoubt, Failure = Cause.IsResourceFailure ? Failure : null, FailingMs = FailingMs };
         return status with
         {
             Exclusive = Record.Exclusive,
@@ -83,6 +85,7 @@ public sealed partial class Run
         Effects.Send(new KeeperEvent.Troubled(Record.Name, Record.StartNumber, kind, reason)
         {
             SurvivesFencing = _survivesFencing,
+            FailingMs = FailingMs,
             AwaitsPackageUpgrade = kind is Trouble.Starting && _awaitsPackageUpgrade,
         });
     }

@@ -22,6 +22,7 @@ using Membership.Daemon.State;
 using Membership.Daemon.Streams;
 using Membership.Daemon.Streams.FastPath;
 using Membership.Daemon.Telemetry;
+using Membership.Daemon.Timeline;
 using Membership.Daemon.Trials;
 using Membership.Daemon.Views;
 using Membership.Daemon.Web;
@@ -160,6 +161,8 @@ internal sealed class DaemonModules
 
     private ulong Incarnation => _parts.DaemonContext.Identity.Incarnation.ShortId;
 
+    private TimelineHost Timeline => _parts.HistoryRecorder.Timeline;
+
     private ILogger Logger => _parts.DaemonContext.Logger;
 
     private MembershipApi CreateMembershipApi(ProblemMonitor problems, SlowClientLog slowClients, CancellationToken leaving)
@@ -209,8 +212,8 @@ internal sealed class DaemonModules
         var exchange = new OutputExchange(_parts.DaemonContext, _parts.Messages, keeper, time);
         _parts.Messages.Received += exchange.OnMessage;
         var reader = new RecentOutputReader(exchange.FetchAsync, CurrentConfiguration.GetDisplayName, time);
-        return (known, named, context) =>
-            reader.ReadAsync(known, named, access.Roles.ResolveRole(access.Identify(context)).Role, context.Deadline);
+        return (named, context) =>
+            reader.ReadAsync(Timeline.ReadServices(), named, access.Roles.ResolveRole(access.Identify(context)).Role, context.Deadline);
     }
 
     private ReconfigurationModule CreateReconfigurationModule(ConfigurationReloader reload)
@@ -257,6 +260,7 @@ internal sealed class DaemonModules
             SampleProcess, inspector, node.QuorumFormatter, _parts.Problems, _parts.Reports, reload,
             _parts.CommandLine.AllowFaultInjection)
         {
+            ReadServices = Timeline.ReadServices,
             Disk = disk,
             CheckTrials = checkTrials,
             NextStart = new NextStartInspector(Self, reload),
@@ -281,6 +285,7 @@ internal sealed class DaemonModules
         {
             WaitingFile = new WaitingAlertsFile(directory, WarnOfStateDirectory),
             IncidentsFile = new OpenIncidentsFile(directory, WarnOfStateDirectory),
+            ReadServices = Timeline.ReadServices,
             FindPageUrl = addresses.FindOwnPage,
         };
         _parts.HistoryRecorder.Recorded += dispatcher.OnRecorded;

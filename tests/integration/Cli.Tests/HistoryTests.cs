@@ -162,6 +162,20 @@ public sealed class HistoryTests
     }
 
     [Fact]
+    public async Task Screen_folds_a_crash_loop_and_json_keeps_every_event()
+    {
+        HistoryEvent loop = new() { UnixMs = WebMoved.UnixMs, Kind = "failure", Text = "web failed on n1", RepeatCount = 37 };
+
+        var (screen, asked) = await RunAsync([loop]);
+
+        Assert.True(asked?.FoldCrashLoops);
+        Assert.Contains("web failed on n1 (37 failures since 19", screen.Output, StringComparison.Ordinal);
+        Assert.False((await RunAsync("--json")).Asked?.FoldCrashLoops);
+        Assert.False((await RunAsync("--all")).Asked?.FoldCrashLoops);
+        Assert.True((await RunAsync("--faults")).Asked?.OnlyFaults);
+    }
+
+    [Fact]
     public async Task Record_writes_an_owner_only_file_and_never_overwrites_one()
     {
         using var scratch = new ScratchDirectory();

@@ -53,6 +53,7 @@ public class HealthCheckTests
             Assert.True(stopped.Failed);
             Assert.Matches(
                 $@"^health check http://{server.Endpoint}/health failed \d+ times in a row: status 500, expected 2xx$", stopped.Reason);
+            Assert.NotEqual(0u, stopped.FailingMs);
             Assert.Empty(keeper.ListResourceProcesses());
         }
 

@@ -224,6 +224,9 @@ public sealed partial class SimulatedCluster
     /// <summary>Called whenever a node reports the state of the resources.</summary>
     public Action<SimulatedHost, FailoverState>? ResourcesChanged { get; set; }
 
+    /// <summary>Called whenever a node reports its quorum state.</summary>
+    public Action<SimulatedHost, QuorumState>? QuorumChanged { get; set; }
+
     /// <summary>Called for each view that a node installs.</summary>
     public Action<SimulatedHost, View>? ViewInstalled { get; set; }
 

@@ -178,6 +178,7 @@ public sealed partial class SimulatedHost
     {
         if (!state.IsQuorate) LastTimeWithoutQuorum = _world.Now;
         _world.Exemptions.OnQuorumState(state);
+        _world.QuorumChanged?.Invoke(this, state);
         _world.History.RecordQuorumState(
             IncarnationIndex, _world.Now, _world.HistoryDistortion?.RecordedQuorumOverride?.Invoke(this, state) ?? state);
         if (_world.TraceSink is not null) _world.WriteTraceLine(this, NodeEventFormatter.Format(state));

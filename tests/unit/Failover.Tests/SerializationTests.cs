@@ -36,6 +36,8 @@ public sealed class SerializationTests
         new Operation.Troubled("web", 7, Trouble.Starting, "dpkg is running") { AwaitsPackageUpgrade = true },
         new Operation.TimeLeft("web", 7, IsStop: true, 900_000),
         new Operation.KeeperLeaving(),
+        new Operation.Resumed(["web", "mail"], 4000),
+        new Operation.Failing("web", 7, 15_000),
         new Operation.FenceCapabilities([new FenceCapability(new NodeId(2), true, false, "no route to it")]),
         new Operation.FenceDecided(new NodeId(2), 7, 20_000, true),
         new Operation.FenceFinished(new LogPosition(1, 2), true, PowerStatus.Off, true, "it is off"),

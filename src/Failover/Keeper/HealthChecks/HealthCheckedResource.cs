@@ -102,12 +102,15 @@ internal sealed class HealthCheckedResource(
         if (_isTransitioning) return status;
         var verdict = await GetVerdictAsync(cancellationToken);
         if (verdict.IsPassing) _isStarting &= status.Health != Health.Healthy;
-        if (verdict.IsPassing || status.Health is not (Health.Healthy or Health.NoResponse)) return status;
+        var failingFor = verdict.FailingSince is { } since ? time.GetElapsedTime(since) : TimeSpan.Zero;
+        if (status.Health is not (Health.Healthy or Health.NoResponse)) return status with { FailingFor = failingFor };
+        if (verdict.IsPassing) return status;
         _hasFailed = !hold.IsSet;
         _isHung = _hasFailed && !_isStarting && verdict.LastFailure is { IsTimeout: true };
         return new HealthCheckResult(
             verdict is { Failures: > 0, LastFailure.CannotRun: true } ? Health.CannotCheck : Health.Unhealthy,
-            verdict.Describe(check.Target, settings));
+            verdict.Describe(check.Target, settings))
+        { FailingFor = failingFor };
     }
 
     public Task WaitForNextCheckAsync(TimeSpan interval, TimeProvider time, CancellationToken cancellationToken) =>

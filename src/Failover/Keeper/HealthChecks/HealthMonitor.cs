@@ -84,7 +84,7 @@ internal sealed class HealthMonitor(IHealthCheck check, HealthSettings settings,
                 var began = time.GetTimestamp();
                 var failure = await Watch.MeasureAsync(() => CheckOnceAsync(cancellationToken));
                 isStarting &= failure is not null;
-                Record(failure);
+                Record(failure, began);
                 var remaining = (isStarting && retry < every ? retry : every) - time.GetElapsedTime(began);
                 if (remaining > TimeSpan.Zero) await Task.Delay(remaining, time, cancellationToken);
             }
@@ -95,10 +95,11 @@ internal sealed class HealthMonitor(IHealthCheck check, HealthSettings settings,
         }
     }
 
-    private void Record(CheckFailure? failure)
+    private void Record(CheckFailure? failure, long began)
     {
         var before = _verdict;
-        var after = _verdict = before.After(failure, settings);
+        var failingSince = failure is { CannotRun: false } ? before.FailingSince ?? began : (long?)null;
+        var after = _verdict = before.After(failure, settings) with { FailingSince = failingSince };
         if (failure is not null && after.IsPassing)
             log($"health check {check.Target} failed ({after.Failures} of {settings.Fall} in a row): {failure.Result}");
         if (after.IsPassing != before.IsPassing)

@@ -13,6 +13,9 @@ internal sealed record HealthVerdict(bool IsPassing, long Passes = 0, long Failu
     private const int FrequentFrom = 4;
     private const int FrequentUntil = 1;
 
+    /// <summary>The timestamp at which the first of the consecutive failed checks began. The monitor sets it.</summary>
+    public long? FailingSince { get; init; }
+
     /// <summary>One bit for each recent check that failed while the verdict was passing.</summary>
     private uint RecentFailures { get; init; }
 

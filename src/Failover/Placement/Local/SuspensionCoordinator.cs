@@ -6,6 +6,7 @@ namespace Membership.Failover.Local;
 /// <summary>Confirms the grant of each instance that the keeper has suspended, or has the instance stopped (invariant I80).</summary>
 internal sealed class SuspensionCoordinator(LocalContext context, KeeperTracker keeper)
 {
+    private readonly List<(string Name, Instant CoveredAt, long? GraceMs)> _resumed = [];   // during one call of Settle
     private Instant _viewBeganAt = Instant.Never;   // also until the first input in a view
     private bool _awaitsLease;
 
@@ -44,6 +45,13 @@ internal sealed class SuspensionCoordinator(LocalContext context, KeeperTracker 
             _awaitsLease |= now >= LeaseEnd;
             if (now < LeaseEnd) Decide(name, effects);
         }
+
+        if (_resumed.Count == 0) return;
+
+        // A keeper that has never seen the lease cannot tell when it expired, but no suspension outlasts its grace.
+        var pauseMs = _resumed.Max(each => Math.Min((long)(now - each.CoveredAt).TotalMilliseconds, each.GraceMs ?? uint.MaxValue));
+        effects.Submit(new Operation.Resumed([.. _resumed.Select(static each => each.Name)], (uint)Math.Max(pauseMs, 0)));
+        _resumed.Clear();
     }
 
     /// <summary>Returns true if the instance stays suspended.</summary>
@@ -75,6 +83,7 @@ internal sealed class SuspensionCoordinator(LocalContext context, KeeperTracker 
         // The health checks that resume with the instance may need its address.
         if (policy.StandsOn.Any(support => Decide(support, effects))) return true;
         entry.LeaseExpiry.SuspendedAfter = null;
+        if (policy.Action != LeaseExpiryAction.Run) _resumed.Add((name, coveredAt, policy.GraceMs));
         effects.Keeper.Send(new KeeperCommand.Resume(name, grant.Number, KeeperCommand.Resume.Unbound));
         return false;
     }

@@ -152,7 +152,7 @@ internal sealed class ResourceTable(TableState state, Dictionary<ulong, IReadOnl
 
     public void Apply(NodeId sender, Operation operation)
     {
-        if (!Nodes.IsMember(sender) || operation is Operation.TimeLeft) return;
+        if (!Nodes.IsMember(sender) || operation is Operation.TimeLeft or Operation.Failing or Operation.Resumed) return;
         foreach (var part in operation.ListParts()) new OperationDispatcher(state).Apply(sender, part);
         if (operation is Operation.ServerReport or Operation.ReplayReported) return;
         if (operation is Operation.ConfigurationRead) ActivateAgreedConfiguration();

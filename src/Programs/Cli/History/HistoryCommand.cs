@@ -34,13 +34,14 @@ internal static class HistoryCommand
         };
         var all = new Option<bool>("--all")
         {
-            Description = "Also show each brief step of a move, in which a resource stops, waits or starts for less than 5 s.",
+            Description = "Also show each failure of a crash loop, and each step of a move that took less than 5 s.",
         };
+        var faults = new Option<bool>("--faults") { Description = "Show only failures, fencing, and the loss of nodes or quorum." };
         var also = CreateExtraDaemonsOption();
         return new Command(
             "history",
             "Show the node's event history with times and reasons: membership, quorum, links, resources and their downtime, "
-            + "fencing, locks of lost nodes, configuration changes and operator commands.") { since, until, about, last, all, also }
+            + "fencing, locks of lost nodes, configuration changes and operator commands.") { since, until, about, faults, last, all, also }
             .WithDaemon(host, async (context, parse, cancellationToken) =>
             {
                 var limit = OptionValues.RequireInRange(parse, last, 1, 10_000);
@@ -50,7 +51,9 @@ internal static class HistoryCommand
                     FromUnixMs = from,
                     ToUnixMs = TimeArgument.Parse(host, "--until", parse.GetValue(until), start: from),
                     About = parse.GetValue(about) ?? "",
+                    OnlyFaults = parse.GetValue(faults),
                     AllTransitions = parse.GetValue(all),
+                    FoldCrashLoops = !parse.GetValue(all) && !context.Json,
                     Last = (uint)limit + 1,   // Request one extra event to detect whether there are more.
                 };
                 var reader = new HistoryReader(context, parse.GetRequiredValue(also));

@@ -19,7 +19,7 @@ internal sealed class HistoryFormatter(CliHost host)
                 screen.AddLine(new StyledSpan($" {day = date}, recorded by {string.Join(", ", history.Nodes)}", TextStyle.Dim));
             screen.AddLine(
                 15, new StyledSpan($" {at.ToString("HH:mm:ss.fff", CultureInfo.InvariantCulture)}  ", TextStyle.Dim),
-                new StyledSpan($"{FormatEvent(entry)}{(entry.Event.LearnedLate ? " (learned on joining)" : "")}"),
+                new StyledSpan($"{FormatEvent(entry)}{(entry.Event.LearnedLate ? " (learned on joining)" : "")}{FormatRepeats(entry)}"),
                 new StyledSpan(entry.Event.Reason.Length > 0 ? $": {entry.Event.Reason.TrimEnd('.')}" : "", TextStyle.Dim));
         }
     }
@@ -35,6 +35,10 @@ internal sealed class HistoryFormatter(CliHost host)
 
     /// <summary>Formats a date and time in the user's time zone.</summary>
     public string FormatTime(DateTimeOffset at) => ToLocalTime(at).ToString("yyyy-MM-dd HH:mm:ss", CultureInfo.InvariantCulture);
+
+    private string FormatRepeats(MergedHistory.MergedEvent entry) => entry.Event is { RepeatCount: > 0 } loop
+        ? $" ({loop.RepeatCount} failures since {FormatTime(entry.At.AddMilliseconds(loop.FirstUnixMs - loop.UnixMs))})"
+        : "";
 
     private DateTimeOffset ToLocalTime(DateTimeOffset at) => TimeZoneInfo.ConvertTime(at, host.Time.LocalTimeZone);
 }

@@ -6,6 +6,7 @@ using Membership.Daemon.History;
 using Membership.Daemon.Problems;
 using Membership.Daemon.Reports;
 using Membership.Daemon.Resources;
+using Membership.Daemon.Timeline;
 using Membership.Daemon.Views;
 using Membership.Links;
 using Membership.V1;
@@ -38,6 +39,9 @@ internal sealed class AlertDispatcher(
 
     public required OpenIncidentsFile IncidentsFile { get; init; }
 
+    /// <inheritdoc cref="TimelineHost.ReadServices"/>
+    public required Func<IReadOnlyDictionary<string, ServiceRecord>> ReadServices { get; init; }
+
     /// <summary>Returns the address of this node's web page, or null if it has none that other hosts can reach.</summary>
     public required Func<string?> FindPageUrl { get; init; }
 
@@ -49,10 +53,10 @@ internal sealed class AlertDispatcher(
 
     IEnumerable<Task> IDaemonModule.Start(CancellationToken cancellationToken) => [RunAsync(cancellationToken)];
 
-    /// <summary>Takes the alerts from new history entries. May be called on any thread.</summary>
-    public void OnRecorded(IReadOnlyList<HistoryEntry> entries)
+    /// <summary>Takes the alerts from an event of the timeline. May be called on any thread.</summary>
+    public void OnRecorded(ClusterEvent happened, HistoryEntry worded)
     {
-        foreach (var alert in entries.SelectMany(HistoryAlerts.From)) _observed.Enqueue(alert);
+        foreach (var alert in TimelineAlerts.From(happened, worded)) _observed.Enqueue(alert);
     }
 
     /// <summary>Sends a test event from this node, even if it is not the sender. May be called on any thread.</summary>
@@ -136,7 +140,7 @@ internal sealed class AlertDispatcher(
         if (resources is null || quorum is null) return IncidentFacts.None;
         if (!ReferenceEquals(resources, _facts.Resources) || !ReferenceEquals(quorum, _facts.Quorum))
             _facts = (resources, quorum, IncidentFacts.From(resources, quorum.Members, current.GetDisplayName));
-        return _facts.Value;
+        return _facts.Value with { Records = ReadServices() };
     }
 
     /// <summary>Logs each delivery of events, and each failure that differs from the one before.</summary>

@@ -3,11 +3,12 @@ using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json.Serialization;
+using Membership.Configuration;
 
 namespace Membership.Daemon.Alerts;
 
 /// <summary>Something that the receivers of alerts are notified of.</summary>
-/// <param name="Kind">One of <see cref="Membership.Configuration.AlertKinds"/>.</param>
+/// <param name="Kind">One of <see cref="AlertKinds"/>.</param>
 /// <param name="Key">Tells the event from all others of its kind. It is the same on every node that observes the event.</param>
 /// <param name="At">The time of the event on the wall clock.</param>
 /// <param name="About">The name of the node or resource, or the subject of the problem.</param>
@@ -57,6 +58,9 @@ internal sealed record AlertEvent(string Kind, string Key, DateTimeOffset At, st
 
     [JsonIgnore]
     public string ShortTime => At.UtcDateTime.ToString("yyyy-MM-dd HH:mm:ss 'UTC'", CultureInfo.InvariantCulture);
+
+    public static AlertEvent CreateMove(string key, DateTimeOffset at, string name, string from, string to) =>
+        new(AlertKinds.ResourceMoved, key, at, name, $"{name} moved from {from} to {to}") { Node = to, From = from };
 
     /// <summary>Returns the id by which a receiver recognizes a repeated event.</summary>
     public string GetId(string cluster) => Convert.ToHexStringLower(Hash(cluster), 0, IdBytes);

@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using Membership.Daemon.Resources;
+using Membership.Daemon.Timeline;
 using Membership.Failover;
 using Membership.Links;
 using Membership.Linux;

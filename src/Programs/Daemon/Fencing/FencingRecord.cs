@@ -1,4 +1,5 @@
 using System.Text.Json.Serialization;
+using Membership.Daemon.Timeline;
 using Membership.Replication;
 using Proto = Membership.V1;
 

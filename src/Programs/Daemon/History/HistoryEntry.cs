@@ -1,4 +1,5 @@
 using System.Text.Json.Serialization;
+using Membership.Daemon.Timeline;
 using Membership.V1;
 
 namespace Membership.Daemon.History;
@@ -15,6 +16,13 @@ internal sealed record HistoryEntry(DateTimeOffset At, string Kind, string Text,
 
     /// <summary>The kind of a resource's state that is expected to end by itself: starting, stopping, or waiting to start.</summary>
     public const string TransitionKind = "transition";
+
+    public const string FailureKind = "failure";
+
+    /// <summary>The kind of a fencing operation's result. There is one per attempt.</summary>
+    public const string FencingResultKind = "machine";
+
+    public const string FencingStepKind = "fencing";
 
     /// <summary>A description of the event's cause.</summary>
     public string Reason { get; init; } = "";
@@ -46,6 +54,24 @@ internal sealed record HistoryEntry(DateTimeOffset At, string Kind, string Text,
     /// <summary>Only in the file: the confidential pieces of the reason are marked. Without this, all of it is confidential.</summary>
     public bool Marked { get; init; }
 
+    /// <summary>Set for a failure, and for the stops and starts that a failure causes.</summary>
+    public CrashLoop? Loop { get; init; }
+
+    /// <summary>Only in the file: the latest time of an earlier line, if that is after <see cref="At"/>.</summary>
+    public DateTimeOffset? Follows { get; init; }
+
+    /// <summary>Only in the file: how <see cref="Picture"/> differs from that of the previous line. Release 0.3.0 wrote none.</summary>
+    public PictureChange? Change { get; init; }
+
+    /// <summary>Only before the entry is stored: the state of the cluster just after the event.</summary>
+    [JsonIgnore]
+    public ClusterPicture Picture { get; init; } = ClusterPicture.Unknown;
+
+    /// <summary>The id of a view's entry ends with "lost" or "left" in every release.</summary>
+    private bool IsFault => (Kind, State) is ("no-quorum" or FencingResultKind or FailureKind, _)
+        or (ResourceKind, "failed" or "blocked") or (FencingStepKind, FencingEvent.WatchdogReset)
+        || (Kind == "view" && Id.EndsWith(" lost", StringComparison.Ordinal));
+
     public HistoryEvent ToProto() =>
         new()
         {
@@ -62,8 +88,15 @@ internal sealed record HistoryEntry(DateTimeOffset At, string Kind, string Text,
             Cause = Cause ?? "",
             DownMs = DownMs,
             LearnedLate = LearnedLate,
+            IsFault = IsFault,
         };
 }
+
+/// <summary>Marks the entries that repeat each other while a service keeps failing.</summary>
+/// <param name="Key">The same for all failures of one series, and for all states that one resource passes through during it.</param>
+/// <param name="Since">The time of the first failure.</param>
+/// <param name="Count">The number of failures so far.</param>
+internal sealed record CrashLoop(string Key, DateTimeOffset Since, int Count);
 
 /// <summary>The JSON serialization settings for the history file.</summary>
 [JsonSourceGenerationOptions(

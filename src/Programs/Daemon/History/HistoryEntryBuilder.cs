@@ -1,147 +1,130 @@
+using System.Diagnostics;
 using System.Globalization;
-using Membership.Configuration;
-using Membership.Daemon.Ring;
-using Membership.Dlm;
+using Membership.Daemon.Timeline;
 using Membership.Failover;
 using Membership.Links;
-using Membership.Node;
-using Membership.Totem;
 
 namespace Membership.Daemon.History;
 
-/// <summary>
-/// Turns ring events, resource states and configuration changes into history entries, keeping only those useful for later diagnosis. Not
-/// thread-safe.
-/// </summary>
-internal sealed class HistoryEntryBuilder
+/// <summary>Words the events of the timeline as history entries. It decides nothing.</summary>
+/// <param name="self">The id of the local node.</param>
+/// <param name="current">The active configuration, used for node names.</param>
+internal sealed class HistoryEntryBuilder(NodeId self, CurrentConfiguration current)
 {
-    /// <summary>
-    /// How long a link state must be stable before it is recorded. A link that goes down because its node failed gets no entry of its own.
-    /// </summary>
-    private static readonly TimeSpan LinkSettleTime = TimeSpan.FromSeconds(3);
+    private string Self => current.GetDisplayName(self);
 
-    private readonly Dictionary<(NodeId Node, LinkId Link), (LinkState State, DateTimeOffset At)> _pendingLinkChanges = [];
-    private readonly Dictionary<(NodeId Node, LinkId Link), LinkState> _recordedLinkStates = [];
-    private readonly NodeId _self;
-    private readonly CurrentConfiguration _currentConfiguration;
-    private readonly ResourceHistoryEntryBuilder _resourceEntries;
-    private readonly FencingEntryBuilder _fencingEntries;
-    private readonly MembershipTimeline _membership;
-    private bool? _isQuorate;
-    private ClusterConfiguration? _activeConfiguration;
-
-    /// <param name="self">The id of the local node.</param>
-    /// <param name="current">The active configuration, used for node names and the failure detection timeout.</param>
-    /// <param name="earlierEntries">The entries that earlier daemon runs recorded, oldest first.</param>
-    public HistoryEntryBuilder(NodeId self, CurrentConfiguration current, IReadOnlyList<HistoryEntry> earlierEntries)
+    /// <summary>Returns the entry for an event, or null for a new configuration in which nothing differs.</summary>
+    public HistoryEntry? Create(ClusterEvent happened, WallClock clock)
     {
-        (_self, _currentConfiguration) = (self, current);
-        _membership = new MembershipTimeline(self, current);
-        _resourceEntries = new ResourceHistoryEntryBuilder(current, _membership, new EarlierResourceEntries(earlierEntries));
-        _fencingEntries = new FencingEntryBuilder(current, earlierEntries);
+        if (Describe(happened, clock.ToTime(happened.At)) is not { } entry) return null;
+        var loop = happened.Series is not { } series ? null : new CrashLoop(
+            string.Create(CultureInfo.InvariantCulture, $"{series.Service} {series.Since.Nanoseconds:x} ")
+            + (happened is ClusterEvent.ServiceFailed ? "" : entry.About[0]), clock.ToTime(series.Since), series.Count);
+        return entry with { Id = happened.Id, LearnedLate = happened.IsLate, Loop = loop, Picture = happened.Picture };
     }
 
-    /// <summary>Notes a peer's leave notice ahead of the events that were reported before it.</summary>
-    public void ExpectLeave(NodeLogEvent.Peer notice) => _membership.OnLeaveNotice(notice);
-
-    /// <summary>Returns the history entries for a ring event.</summary>
-    public IEnumerable<HistoryEntry> CreateEntries(RingEvent ringEvent, DateTimeOffset at)
+    private HistoryEntry? Describe(ClusterEvent happened, DateTimeOffset at) => happened switch
     {
-        switch (ringEvent)
+        ClusterEvent.NodesJoined { IsFirstView: true } first => new(
+            at, "view", $"{Self} joined the cluster with {NameListFormatter.Join(first.Nodes)}", first.Nodes)
+        { Members = first.Members },
+        ClusterEvent.NodesJoined joined => DescribeView(
+            at, joined.Nodes, joined.Members, $"{(joined.Nodes.Count == 1 ? "has" : "have")} joined the cluster"),
+        ClusterEvent.NodesLost lost => DescribeView(at, lost.Nodes, lost.Members, lost.Nodes.Count == 1 ? "is lost" : "are lost"),
+        ClusterEvent.NodesLeft left => DescribeView(at, left.Nodes, left.Members, "left the cluster") with
         {
-            case RingEvent.View view:
-                _fencingEntries.OnMembers(view.Value.Members.Select(member => NameOf(member.Node)));
-                return _membership.OnView(view.Value, at);
-            case RingEvent.Quorum quorum when quorum.State.IsQuorate != _isQuorate && !quorum.State.IsSynchronizing:
-                // A node that has just started has no quorum yet, which is not worth an entry.
-                var isFirst = _isQuorate is null && !quorum.State.IsQuorate;
-                _isQuorate = quorum.State.IsQuorate;
-                if (!quorum.State.IsQuorate) _membership.OnQuorumLost(at);
-                return isFirst
-                    ? []
-                    :
-                    [
-                        new HistoryEntry(
-                            at, quorum.State.IsQuorate ? "quorum" : "no-quorum",
-                            quorum.State.IsQuorate
-                                ? $"{NameOf(_self)} has quorum"
-                                : $"{NameOf(_self)} has no quorum and cannot run resources",
-                            [NameOf(_self)]) { Reason = quorum.State.Explanation.Format(_currentConfiguration.NameOf) },
-                    ];
-            case RingEvent.FromNode { Fact: NodeLogEvent.Peer peer }:
-                _membership.OnPeerChanged(peer, at);
-                return [];
-            case RingEvent.FromNode { Fact: NodeLogEvent.Ring { Event: TotemLogEvent.Gathering gathering } }:
-                _membership.OnInterrupted(at - gathering.SinceToken);
-                return [];
-            case RingEvent.FromNode { Fact: NodeLogEvent.LeaseExtended lease }:
-                _membership.OnLeaseExtended(at + lease.Remaining);
-                return [];
-            case RingEvent.FromNode { Fact: NodeLogEvent.Disturbance ended }:
-                return [new HistoryEntry(at, "disturbance", $"{NameOf(_self)} {ended.Summary}", [NameOf(_self)]) { Reason = ended.Closeness }];
-            case RingEvent.FromNode { Fact: NodeLogEvent.Link { State: not LinkState.OneWay } link }:
-                _pendingLinkChanges[(link.Node, link.LinkId)] = (link.State, at);
-                return [];
-            case RingEvent.FromNode { Fact: NodeLogEvent.LocksFreed { Locks: var freed, Position: var place } }:
-                return
-                [
-                    CreateLocksReleasedEntry(
-                        freed, string.Create(CultureInfo.InvariantCulture, $"{place.Era}.{place.Step} locks of {freed.Node}"), at),
-                ];
-            default: return [];
-        }
-    }
-
-    /// <summary>Returns entries for the link changes and recoveries that have been stable for long enough. Called periodically.</summary>
-    public IEnumerable<HistoryEntry> CreateSettledEntries(DateTimeOffset now)
-    {
-        foreach (var entry in _resourceEntries.CreateSettledEntries(now)) yield return entry;
-        foreach (var (link, (state, at)) in _pendingLinkChanges.Where(link => now - link.Value.At > LinkSettleTime).ToList())
+            Reason = left.Announcement switch
+            {
+                null => "",
+                Operation.Departure => "its daemon was stopped",
+                _ => "its daemon was stopped for a restart, and its resources keep running meanwhile",
+            },
+        },
+        ClusterEvent.QuorumChanged { State: var quorum } => new(
+            at, quorum.IsQuorate ? "quorum" : "no-quorum",
+            quorum.IsQuorate ? $"{Self} has quorum" : $"{Self} has no quorum and cannot run resources", [Self])
+        { Reason = quorum.Explanation.Format(current.NameOf) },
+        ClusterEvent.LinkChanged link =>
+            new(at, "link", $"link {link.Link} between {Self} and {link.Node} is {(link.IsUp ? "up again" : "down")}", [Self, link.Node]),
+        ClusterEvent.Disturbed { Disturbance: var ended } =>
+            new(at, "disturbance", $"{Self} {ended.Summary}", [Self]) { Reason = ended.Closeness },
+        ClusterEvent.LocksFreed freed => DescribeLocks(freed, at),
+        ClusterEvent.Fencing { Step: var step } fencing => new(
+            at, step.IsResult ? HistoryEntry.FencingResultKind : HistoryEntry.FencingStepKind, step.Text, [fencing.Node])
         {
-            _pendingLinkChanges.Remove(link);
-            if (!_membership.IsMember(link.Node) || _recordedLinkStates.GetValueOrDefault(link, LinkState.Up) == state) continue;
-            _recordedLinkStates[link] = state;
-            yield return new HistoryEntry(
-                at, "link",
-                $"link {link.Link} between {NameOf(_self)} and {NameOf(link.Node)} is {(state == LinkState.Up ? "up again" : "down")}",
-                [NameOf(_self), NameOf(link.Node)]);
-        }
-    }
+            Reason = fencing.IsRepeated ? "the earlier confirmation was repeated after the daemons restarted" : step.Detail,
+            State = step.Code,
+        },
+        ClusterEvent.Reconfigured change => ConfigurationChangeEntry.Create(change.Differences, at, change.Id),
+        ClusterEvent.ServiceFailed { Name: var name, Node: var node } failed => new(
+            at, HistoryEntry.FailureKind, $"{name} failed {(failed.IsFailedStart ? "to start " : "")}on {node}", [name, node])
+        { Reason = failed.Reason },
+        ClusterEvent.ServiceChanged change => DescribeChange(change, at),
+        ClusterEvent.ServiceRemoved { Last: var last } =>
+            new(at, HistoryEntry.ResourceKind, DescribeRemoval(last), [last.Spec.Name]) { State = "removed" },
+        ClusterEvent.Noted note => new(at, note.Kind, note.Text, note.About) { Reason = note.Reason },
+        _ => throw new UnreachableException($"event {happened.GetType().Name}"),
+    };
 
-    /// <summary>Returns the history entries for a new resource state: resource changes and fencing operations.</summary>
-    public IEnumerable<HistoryEntry> CreateEntries(FailoverState state, DateTimeOffset at)
+    private static HistoryEntry DescribeView(DateTimeOffset at, IReadOnlyList<string> nodes, IReadOnlyList<string> members, string verb) =>
+        new(at, "view", $"{NameListFormatter.Join(nodes)} {verb}", nodes) { Members = members };
+
+    private HistoryEntry DescribeLocks(ClusterEvent.LocksFreed released, DateTimeOffset at)
     {
-        foreach (var (sender, operation) in state.Applied) _membership.OnApplied(sender, operation, at);
-
-        // Fencing comes first, because its result is what lets a resource start in the same state.
-        return [.. _fencingEntries.CreateEntries(state, at), .. _resourceEntries.CreateEntries(state, at)];
-    }
-
-    /// <summary>
-    /// Returns an entry if the active configuration has changed. Changes to the resources section are recorded separately.
-    /// </summary>
-    public IEnumerable<HistoryEntry> CreateEntries(ClusterConfiguration activeConfiguration, DateTimeOffset at)
-    {
-        var before = _activeConfiguration;
-        _activeConfiguration = activeConfiguration;
-        if (before is not null && !ReferenceEquals(before, activeConfiguration)
-            && ConfigurationChangeEntry.Create(
-                ConfigurationDifferences.Compare(before, activeConfiguration), at, $"files {activeConfiguration.Digest:x16}")
-                    is { } configurationEntry)
-            yield return configurationEntry;
-    }
-
-    private HistoryEntry CreateLocksReleasedEntry(LocksFreedByDaemonFailure freed, string id, DateTimeOffset at)
-    {
-        var (node, others) = (NameOf(freed.Node), freed.Count - freed.Names.Count);
+        var freed = released.Locks;
+        var (node, others) = (current.GetDisplayName(freed.Node), freed.Count - freed.Names.Count);
         var names = string.Join(", ", freed.Names.Select(static name => Printable.Escape(name)));
         var lockNames = others == 0 ? names : freed.Names.Count == 0 ? $"{others} locks" : $"{names} and {others} more";
-        var departure = _membership.HasLeftOrderly(freed.Node) ? "left the cluster" : "is lost";
-        return new HistoryEntry(
-            at, "lock", $"locks held by clients on {node} were released: {lockNames}",
-            [node, .. freed.Names])
-        { Reason = $"{node} {departure}, and its clients no longer use these locks", Id = id };
+        return new HistoryEntry(at, "lock", $"locks held by clients on {node} were released: {lockNames}", [node, .. freed.Names])
+        {
+            Reason = $"{node} {(released.HasLeftOrderly ? "left the cluster" : "is lost")}, and its clients no longer use these locks",
+        };
     }
 
-    private string NameOf(NodeId node) => _currentConfiguration.GetDisplayName(node);
+    private HistoryEntry DescribeChange(ClusterEvent.ServiceChanged change, DateTimeOffset at)
+    {
+        var (resource, cause, situation) = (change.Status, change.Cause, ResourceSituation.Of(change.Status));
+        var (name, isRunning) = (resource.Spec.Name, resource.State == ResourceState.Running);
+
+        // A length of 0 means that it is not known.
+        var length = change.DownSince is { } since ? Math.Max(1, (long)(change.At - since).TotalMilliseconds) : 0;
+        string[] sentences =
+        [
+            cause.SameAsReasonCode == resource.Code ? "" : cause.Text,
+            isRunning && change.FailedStartCount > 0
+                ? $"{Plural.Format(change.FailedStartCount, "start")} failed on {NameListFormatter.Join(change.FailedStartNodes)}"
+                : "",
+            resource.Reason.Format(current.NameOf),
+        ];
+        return new HistoryEntry(
+            at, situation.IsTransition ? HistoryEntry.TransitionKind : HistoryEntry.ResourceKind,
+            DescribeSituation(situation, name, change.Owner, change.From),
+            [name, .. new[] { change.From, change.Owner }.OfType<string>().Distinct()])
+        {
+            Reason = string.Join("; ", sentences.Where(static sentence => sentence.Length > 0).Distinct()),
+            SilentMs = isRunning ? length : 0,
+            DownMs = isRunning ? 0 : length,
+            Owner = change.Owner,
+            State = situation.StateCode,
+            Cause = cause.Code.Length > 0 ? cause.Code : null,
+        };
+    }
+
+    private static string DescribeSituation(ResourceSituation situation, string name, string? owner, string? from) => situation.State switch
+    {
+        ResourceState.Running => $"{name} is running on {owner}{(from is not null && from != owner ? $", moved from {from}" : "")}",
+        ResourceState.Starting => $"{name} is starting on {owner}",
+        ResourceState.Stopping => situation.IsTransition ? $"{name} is stopping on {owner}" : $"{name} does not stop on {owner}",
+        ResourceState.Blocked when situation.IsTransition => $"{name} is waiting to start",
+        ResourceState.Blocked when situation.Wait == ReasonCodes.LostGrant => $"{name} cannot fail over, because it may still be running",
+        ResourceState.Backup => $"{name} is the backup of a router outside the cluster",
+        ResourceState.Stopped => $"{name} is stopped",
+        ResourceState.Unknown => $"the state of {name} is unknown",
+        _ => $"{name} is not running on any node",
+    };
+
+    private static string DescribeRemoval(ResourceStatus last) =>
+        last.IsForgotten ? $"{last.Spec.Name} was removed during a hold: it keeps running without the cluster"
+        : last.Code == ReasonCodes.Renamed ? $"{last.Spec.Name} was renamed: {last.Reason}"
+        : $"{last.Spec.Name} was stopped and removed: it is no longer in the configuration";
 }

@@ -16,10 +16,8 @@ internal sealed class HistoryModule(
     HistoryRecorder recorder, HistoryFile file, Func<CancellationToken, Task<DecisionLogFile>> getDecisionLog)
     : HistoryService.HistoryServiceBase, IDaemonModule
 {
-    /// <summary>The maximum number of events in one response.</summary>
-    public const int EventsPerResponseMax = 10_000;
-
-    private const int DefaultEventCount = 200;
+    /// <summary>Readers take turns, so that many of them use no more processors and memory than one.</summary>
+    private readonly Lock _readers = new();
 
     void IDaemonModule.MapServices(IEndpointRouteBuilder services) => services.MapGrpcService(this);
 
@@ -33,6 +31,9 @@ internal sealed class HistoryModule(
 
     public override Task<GetHistoryResponse> GetHistory(GetHistoryRequest request, ServerCallContext context) =>
         Task.Run(() => ReadEvents(request), context.CancellationToken);
+
+    public override Task<GetStateAtResponse> GetStateAt(GetStateAtRequest request, ServerCallContext context) =>
+        Task.Run(() => ReadState(request), context.CancellationToken);
 
     public override async Task<GetDecisionsResponse> GetDecisions(GetDecisionsRequest request, ServerCallContext context)
     {
@@ -49,14 +50,20 @@ internal sealed class HistoryModule(
     /// <summary>Reads the events that match the request from disk.</summary>
     public GetHistoryResponse ReadEvents(GetHistoryRequest request)
     {
-        var last = request.Last == 0 ? DefaultEventCount : (int)Math.Min(request.Last, EventsPerResponseMax);
-        var found = TransitionFilter.Apply([.. file.Read().OrderBy(static each => each.At)], request, recorder.Now).Where(each =>
-            each.At.ToUnixTimeMilliseconds() is var at && at >= request.FromUnixMs && (request.ToUnixMs == 0 || at <= request.ToUnixMs)
-            && (request.About.Length == 0 || each.About.Contains(request.About)));
-        return new GetHistoryResponse
+        var response = Read(lines => HistoryQuery.ReadEvents(lines, request, recorder.Now));
+        response.Node = recorder.LocalNodeName;
+        return response;
+    }
+
+    /// <summary>Reads the state at an event from disk.</summary>
+    public GetStateAtResponse ReadState(GetStateAtRequest request) => Read(lines => HistoryQuery.ReadState(lines, request.Position));
+
+    private T Read<T>(Func<StoredLines, T> query)
+    {
+        lock (_readers)
         {
-            Node = recorder.LocalNodeName,
-            Events = { found.TakeLast(last).Select(static each => each.ToProto()) },
-        };
+            using var lines = file.Open();
+            return query(lines);
+        }
     }
 }

@@ -1,4 +1,4 @@
-using Membership.Daemon.Resources;
+using Membership.Daemon.Timeline;
 using Membership.Failover;
 using Membership.Links;
 using Membership.ResourceTypes;
@@ -14,7 +14,7 @@ internal sealed record OutputSource(string Resource, NodeId Node, Instant? Faile
 
     /// <summary>Returns the run that failed last, or else the current one. Null if there is none, or if the type has no output.</summary>
     /// <param name="named">One resource, or the copies of a clone after their primary role.</param>
-    public static OutputSource? Choose(ResourceSnapshot known, IReadOnlyList<ResourceStatus> named, Instant now)
+    public static OutputSource? Choose(IReadOnlyDictionary<string, ServiceRecord> records, IReadOnlyList<ResourceStatus> named)
     {
         if (!ResourceDescriptor.Named(named[0].Spec.Type).HasOutput) return null;
 
@@ -22,9 +22,9 @@ internal sealed record OutputSource(string Resource, NodeId Node, Instant? Faile
         var runs = named.Where(static each => !each.Spec.IsPrimaryRole).ToList();
         var failed =
             from each in runs
-            let streak = known.FailureStreaks.GetValueOrDefault(each.Spec.Name)
-            where streak?.HasEnded(now) == false
-            select new OutputSource(each.Spec.Name, streak.LastNode, streak.LastFailureAt);
+            let record = records.GetValueOrDefault(each.Spec.Name)
+            where record is { Failures.IsEmpty: false }
+            select new OutputSource(each.Spec.Name, record.LastNode, record.LastFailureAt);
         if (failed.MaxBy(static each => each.FailedAt?.Nanoseconds) is { } last) return last;
         return runs.Where(static each => each.Owner is not null).OrderByDescending(each => each.Owner == named[0].Owner).FirstOrDefault()
             is { Owner: { } owner } current

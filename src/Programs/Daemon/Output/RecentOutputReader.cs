@@ -1,6 +1,6 @@
 using Membership.Daemon.Access;
 using Membership.Daemon.Outlooks;
-using Membership.Daemon.Resources;
+using Membership.Daemon.Timeline;
 using Membership.KeeperContract;
 using Membership.Links;
 using Membership.V1;
@@ -24,9 +24,10 @@ internal sealed class RecentOutputReader(Func<OutputSource, Task<OutputAnswer>> 
     /// <summary>Returns null if there is nothing to say.</summary>
     /// <param name="named">One resource, or the copies of a clone after their primary role.</param>
     /// <param name="deadline">The deadline of the caller, who should get the other details even if the output is late.</param>
-    public async Task<RecentOutput?> ReadAsync(ResourceSnapshot known, IReadOnlyList<ResourceStatus> named, Role role, DateTime deadline)
+    public async Task<RecentOutput?> ReadAsync(
+        IReadOnlyDictionary<string, ServiceRecord> records, IReadOnlyList<ResourceStatus> named, Role role, DateTime deadline)
     {
-        if (OutputSource.Choose(known, named, known.Now) is not { } source) return null;
+        if (OutputSource.Choose(records, named) is not { } source) return null;
         var answer = role >= Disclosure.RequiredRole
             ? await FetchAsync(source, deadline)
             : new() { Error = "reading it needs the role operate" };

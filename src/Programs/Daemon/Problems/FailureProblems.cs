@@ -12,23 +12,23 @@ internal static class FailureProblems
     /// <summary>The number of failures from which a resource counts as restarting again and again.</summary>
     private const int RepeatedFailuresMin = 3;
 
+    private static readonly TimeSpan RecoveryTimeMin = TimeSpan.FromSeconds(10);
+
     /// <summary>Returns the problem of a resource that has failed earlier, unless it has failed everywhere.</summary>
     public static Problem? Detect(ProblemFacts facts, ResourceStatus resource)
     {
         if (resource.State == ResourceState.Failed) return null;
-        var now = facts.Ring?.Now ?? default;
-        var streak = facts.Resources?.FailureStreaks.GetValueOrDefault(resource.Spec.Name) is { } known && !known.HasEnded(now)
-            ? known
-            : null;
+        var record = facts.Services.GetValueOrDefault(resource.Spec.Name) is { Failures.IsEmpty: false } known ? known : null;
 
         // The outage lasts through each retry.
-        if (resource.IsOut && (streak is { IsExhausted: true } || resource.RepairNode is not null)) return null;
-        var seen = streak is null ? resource : resource with { Failures = [.. streak.Failures] };
-        var hasCrashedOften = streak is { HasCrashed: true } && CountFailures(seen) >= RepeatedFailuresMin;
+        if (resource.IsOut && (record is { IsExhausted: true } || resource.RepairNode is not null)) return null;
+        var seen = record is null ? resource : resource with { Failures = [.. record.Failures] };
+        var hasCrashedOften = record is { HasCrashed: true, FailureCount: >= RepeatedFailuresMin };
         if (resource.Failures.Count == 0 && !hasCrashedOften) return null;
 
+        var mayCrashAgain = record is not null && (record.Uptime < RecoveryTimeMin || !record.HasOutlasted(record.LongestRun));
         var isWarning = resource is { IsStopped: false, IsHeld: false }
-            && (HasSeriousFailures(resource) || (hasCrashedOften && streak?.MayCrashAgain(now) == true));
+            && (HasSeriousFailures(resource) || (hasCrashedOften && mayCrashAgain));
         return WithRetryCommand(facts, seen, new Problem(
             ProblemKind.ResourceFailures, resource.Spec.Name, isWarning ? ProblemLevel.Warning : ProblemLevel.Note,
             $"{resource.Spec.Name} {DescribeFailures(facts, seen)}.{DescribeCount(seen)}{DescribeRestartLimit(facts, resource)}",
@@ -63,11 +63,11 @@ internal static class FailureProblems
     }
 
     /// <summary>
-    /// Formats a clause such as "failed on n1 and n2. Last error on n2: ...". The node with the most failures comes last.
+    /// Formats a clause such as "failed on n1 and n2. Last error on n2: ...". The node of the latest failure comes last.
     /// </summary>
     public static string DescribeFailures(ProblemFacts facts, ResourceStatus resource)
     {
-        var failures = SortFailures(resource);
+        var failures = SortFailures(facts, resource);
         if (failures.Count == 0) return $"failed: {facts.Formatter.Format(resource.Reason)}";
         var last = facts.Formatter.Format(failures[^1].Value.Reason).TrimEnd('.');
         return $"failed on {NameListFormatter.Join([.. failures.Select(failure => facts.NameOf(failure.Key))])}{(failures.Count > 1 ? $". Last error on {facts.NameOf(failures[^1].Key)}" : "")}: {last}";
@@ -78,7 +78,7 @@ internal static class FailureProblems
     /// </summary>
     private static string GetFailureAdvice(ProblemFacts facts, ResourceStatus resource) =>
         resource.Failures.Count > 0 && RemedyCatalogue.FindUnit(resource) is { } unit
-            ? $"Find the cause in the journal on {FindNodeWithMostFailures(facts, resource)}: journalctl -n 20 -u {unit}."
+            ? $"Find the cause in the journal on {FindNodeOfLastFailure(facts, resource)}: journalctl -n 20 -u {unit}."
             : "Fix the reported error.";
 
     /// <summary>
@@ -93,21 +93,24 @@ internal static class FailureProblems
                 SuggestedCommand = $"mbr resource start {resource.Spec.Name}",
             };
         var isMasked = resource.Failures.Count > 0
-            && resource.NotReady.Contains(new(SortFailures(resource)[^1].Key, NotReadyCause.UnitMasked));
+            && resource.NotReady.Contains(new(SortFailures(facts, resource)[^1].Key, NotReadyCause.UnitMasked));
         return isMasked && RemedyCatalogue.FindUnit(resource) is { } unit
             ? problem with
             {
                 NextStep = "Unmask the systemd unit, then clear the failures.",
                 SuggestedCommand = $"systemctl unmask {unit} && mbr resource clear {resource.Spec.Name}",
-                NodeToRunCommandOn = FindNodeWithMostFailures(facts, resource),
+                NodeToRunCommandOn = FindNodeOfLastFailure(facts, resource),
             }
             : problem with { SuggestedCommand = $"mbr resource clear {resource.Spec.Name}" };
     }
 
-    private static string FindNodeWithMostFailures(ProblemFacts facts, ResourceStatus resource) =>
-        facts.NameOf(SortFailures(resource)[^1].Key);
+    private static string FindNodeOfLastFailure(ProblemFacts facts, ResourceStatus resource) =>
+        facts.NameOf(SortFailures(facts, resource)[^1].Key);
 
     /// <summary>The quoted error and the advice both concern the last node of this order.</summary>
-    private static List<KeyValuePair<NodeId, ResourceFailure>> SortFailures(ResourceStatus resource) =>
-        [.. resource.Failures.OrderBy(static failure => failure.Value.Count)];
+    private static List<KeyValuePair<NodeId, ResourceFailure>> SortFailures(ProblemFacts facts, ResourceStatus resource)
+    {
+        var last = facts.Services.GetValueOrDefault(resource.Spec.Name)?.LastNode;
+        return [.. resource.Failures.OrderBy(failure => failure.Key == last).ThenBy(static failure => failure.Value.Count)];
+    }
 }

@@ -1,4 +1,3 @@
-using Membership.Daemon.Resources;
 using Membership.Failover;
 using Membership.KeeperContract;
 using Membership.Quorum;
@@ -38,7 +37,7 @@ internal static class OutageProblems
         foreach (var current in state.Resources.Where(static resource => resource.IsOut))
         {
             var (resource, root) = (current, current.RootCause is { } name ? byName[name] : current);
-            if (FindFailureBehindRetry(known, root) is { } failed)
+            if (FindFailureBehindRetry(facts, root) is { } failed)
                 (resource, root) = (current.RootCause is null ? failed : current with { Outlook = failed.Outlook }, failed);
             var cause = GetCause(root, groups);
             firstByCause.TryAdd(cause, root.Spec.Name);
@@ -47,20 +46,23 @@ internal static class OutageProblems
             {
                 RootCause = firstByCause[cause],
                 WaitsFor = root.Spec.Name,
+                Duration = problem.Kind == ProblemKind.ResourceDown && problem.Level == ProblemLevel.Critical
+                    ? facts.Services.GetValueOrDefault(current.Spec.Name)?.DownFor
+                    : null,
                 ListedAfter = resource.Outlook is Outlook.Until { Wait.Step: WaitStep.Probe } ? ProbeWaitListedAfter : TimeSpan.Zero,
             };
         }
     }
 
     /// <summary>A retry on a node where every start has failed is no reason for hope, so the outage stays the same meanwhile.</summary>
-    private static ResourceStatus? FindFailureBehindRetry(ResourceSnapshot known, ResourceStatus resource) =>
+    private static ResourceStatus? FindFailureBehindRetry(ProblemFacts facts, ResourceStatus resource) =>
         resource is { Outlook: Outlook.Until, IsStopped: false, IsHeld: false, IsRemoved: false }
         && (resource.Owner ?? resource.Wanted) is { } node
-        && known.FailureStreaks.GetValueOrDefault(resource.Spec.Name) is { IsExhausted: true } streak && streak.Failures.ContainsKey(node)
+        && facts.Services.GetValueOrDefault(resource.Spec.Name) is { IsExhausted: true } record && record.Failures.ContainsKey(node)
             ? resource with
             {
                 State = ResourceState.Failed,
-                Failures = [.. streak.Failures],
+                Failures = [.. record.Failures],
                 Outlook = new Outlook.Needs(new Remedy(RemedyKind.RepairResource, node, resource.Spec.Name)),
             }
             : null;

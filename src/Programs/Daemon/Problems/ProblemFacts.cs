@@ -1,6 +1,7 @@
 using Membership.Configuration;
 using Membership.Daemon.Metrics;
 using Membership.Daemon.Resources;
+using Membership.Daemon.Timeline;
 using Membership.Daemon.Views;
 using Membership.KeeperContract;
 using Membership.Links;
@@ -29,6 +30,9 @@ internal sealed record ProblemFacts(
 {
     /// <summary>Facts about this host outside the daemon process, such as its certificates.</summary>
     public HostFacts Host { get; init; } = HostFacts.Healthy;
+
+    /// <summary>The timeline's record of each service, by name.</summary>
+    public IReadOnlyDictionary<string, ServiceRecord> Services { get; init; } = new Dictionary<string, ServiceRecord>();
 
     /// <summary>True if writes to the state directory do not complete in time.</summary>
     public bool IsStateDiskHung { get; init; }

@@ -5,6 +5,7 @@ using Membership.Daemon.Metrics;
 using Membership.Daemon.Reports;
 using Membership.Daemon.Resources;
 using Membership.Daemon.State;
+using Membership.Daemon.Timeline;
 using Membership.Daemon.Trials;
 using Membership.Daemon.Views;
 using Membership.KeeperContract;
@@ -40,6 +41,10 @@ internal sealed class ProblemFactsCollector(
 {
     private readonly ManagedMembers _managed = new(driver.Facts.Self.Id, reports);
     private volatile Tuple<ClusterConfiguration, string[]>? _secretFiles;
+
+    /// <inheritdoc cref="TimelineHost.ReadServices"/>
+    public Func<IReadOnlyDictionary<string, ServiceRecord>> ReadServices { get; init; } =
+        static () => new Dictionary<string, ServiceRecord>();
 
     /// <summary>Null if the node has no state directory.</summary>
     public DiskProbe? Disk { get; init; }
@@ -78,6 +83,7 @@ internal sealed class ProblemFactsCollector(
             process(), formatter)
         {
             Host = hostInspector.CollectFacts(activeConfiguration),
+            Services = ReadServices(),
             FailedCheckTrials = CheckTrials?.Failures ?? [],
             IsStateDiskHung = Disk is { IsHung: true },
             ConfigurationState = state,

@@ -51,7 +51,7 @@ internal sealed class ResourceApi(
     public Func<ConsumerResourceRunner?> GetConsumers { get; init; } = static () => null;
 
     /// <summary>Reads the recent output of the named resources.</summary>
-    public RecentOutputSource ReadOutput { get; init; } = static (_, _, _) => Task.FromResult<Proto.RecentOutput?>(null);
+    public RecentOutputSource ReadOutput { get; init; } = static (_, _) => Task.FromResult<Proto.RecentOutput?>(null);
 
     private ResourceSnapshot Current => operations.Current;
 
@@ -212,7 +212,7 @@ internal sealed class ResourceApi(
                 }),
             },
             Promotable = { possible.ListPromotable().Select(static node => (uint)node.Value) },
-            RecentOutput = request.WithOutput ? await ReadOutput(known, named, context) : null,
+            RecentOutput = request.WithOutput ? await ReadOutput(named, context) : null,
         };
     }
 

@@ -20,9 +20,6 @@ internal sealed record ResourceSnapshot(FailoverState State, ulong Revision, lon
     /// </summary>
     public IReadOnlyDictionary<Absence, long> MissingSince { get; init; } = new Dictionary<Absence, long>();
 
-    /// <summary>The recent failures of each resource that has any, by name.</summary>
-    public IReadOnlyDictionary<string, FailureStreak> FailureStreaks { get; init; } = new Dictionary<string, FailureStreak>();
-
     /// <summary>The zero of the instants in <see cref="State"/>, in CLOCK_MONOTONIC nanoseconds.</summary>
     public long ClockOrigin { get; init; }
 
@@ -58,7 +55,6 @@ internal sealed class ResourceHistory : RevisionHistory<ResourceSnapshot>
 {
     private long _earlierLeasesExpiredSince;
     private Dictionary<Absence, long> _missingSince = [];
-    private IReadOnlyDictionary<string, FailureStreak> _failureStreaks = new Dictionary<string, FailureStreak>();
 
     /// <summary>Appends a new resource state. Called on the ring thread.</summary>
     /// <param name="state">The new state.</param>
@@ -69,11 +65,9 @@ internal sealed class ResourceHistory : RevisionHistory<ResourceSnapshot>
         if (!state.IsClear) _earlierLeasesExpiredSince = 0;
         else if (_earlierLeasesExpiredSince == 0) _earlierLeasesExpiredSince = time;
         _missingSince = state.Awaited.ToDictionary(static absence => absence, absence => _missingSince.GetValueOrDefault(absence, time));
-        _failureStreaks = FailureStreak.Update(_failureStreaks, state, now);
         Append(new ResourceSnapshot(state, NextRevision, _earlierLeasesExpiredSince)
         {
             MissingSince = _missingSince,
-            FailureStreaks = _failureStreaks,
             ClockOrigin = time - now.Nanoseconds,
         });
     }

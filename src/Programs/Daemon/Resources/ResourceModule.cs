@@ -10,8 +10,7 @@ using Microsoft.AspNetCore.Routing;
 namespace Membership.Daemon.Resources;
 
 /// <summary>Returns what the caller may see of the output of one resource or of a clone's copies. Null if there is nothing.</summary>
-internal delegate Task<V1.RecentOutput?> RecentOutputSource(
-    ResourceSnapshot known, IReadOnlyList<ResourceStatus> named, ServerCallContext context);
+internal delegate Task<V1.RecentOutput?> RecentOutputSource(IReadOnlyList<ResourceStatus> named, ServerCallContext context);
 
 /// <summary>Serves the API for resources, which are services that the cluster runs on exactly one node.</summary>
 /// <param name="operations">Submits operator commands to the cluster.</param>

@@ -48,6 +48,9 @@ internal sealed class AlertCluster
 
     public IncidentFacts Facts { get; set; } = IncidentFacts.None;
 
+    /// <summary>Called when a second has passed.</summary>
+    public Action? SecondPassed { get; set; }
+
     /// <summary>The subjects of the accepted messages.</summary>
     public IEnumerable<string> Subjects => from attempt in Attempts where attempt.IsAccepted select attempt.Message.Summary;
 
@@ -99,6 +102,7 @@ internal sealed class AlertCluster
         for (var end = _second + seconds; _second < end; _second++)
         {
             foreach (var member in _members.Values) member.Tick();
+            SecondPassed?.Invoke();
         }
     }
 

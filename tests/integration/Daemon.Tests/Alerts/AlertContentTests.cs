@@ -4,27 +4,31 @@ using Membership.Configuration;
 using Membership.Daemon.Alerts;
 using Membership.Daemon.Alerts.Formats;
 using Membership.Daemon.History;
+using Membership.Daemon.Tests.Problems;
+using Membership.Daemon.Timeline;
+using Membership.Failover;
 
 namespace Membership.Daemon.Tests.Alerts;
 
-/// <summary>Tests which history entries become events, and how a message quotes them.</summary>
+/// <summary>Tests which events of the timeline are alerts, and how a message quotes them.</summary>
 public sealed class AlertContentTests
 {
     private const string Awkward = "x\"}]\r\nBcc: other@example.com\n.\n$(id) <!channel> \u001b[2J é";
 
     private static readonly DateTimeOffset At = DateTimeOffset.UnixEpoch;
 
+    private static readonly ClusterEvent.ServiceChanged Move =
+        new(default, ProblemFactsBuilder.CreateResourceStatus(ResourceState.Running, 2), "n2") { Id = "web 7 Running", From = "n1" };
+
     [Fact]
     public void Only_a_move_that_this_node_saw_is_an_event()
     {
-        var move = new HistoryEntry(At, HistoryEntry.ResourceKind, "", ["web", "n1", "n2"]) { State = "running", Id = "web 7 Running" };
-
-        var alert = Assert.Single(HistoryAlerts.From(move));
+        var alert = Assert.Single(From(Move));
 
         Assert.Equal((AlertKinds.ResourceMoved, "web", "n1", "n2"), (alert.Kind, alert.About, alert.From, alert.Node));
-        Assert.Equal(alert.GetId("c"), Assert.Single(HistoryAlerts.From(move with { At = At.AddHours(1), Reason = "other" })).GetId("c"));
-        Assert.Empty(HistoryAlerts.From(move with { LearnedLate = true }));
-        Assert.Empty(HistoryAlerts.From(move with { About = ["web", "n2"] }));
+        Assert.Equal(alert.GetId("c"), Assert.Single(TimelineAlerts.From(Move, new(At.AddHours(1), "", "other", []))).GetId("c"));
+        Assert.Empty(From(Move with { IsLate = true }));
+        Assert.Empty(From(Move with { From = "n2" }));
     }
 
     [Theory]
@@ -33,23 +37,17 @@ public sealed class AlertContentTests
     [InlineData("operator-move", true)]
     [InlineData("standby", true)]
     [InlineData("node-lost", true)]
-    public void Move_tells_whether_a_failure_may_have_caused_it(string cause, bool isOutside)
-    {
-        var move = new HistoryEntry(At, HistoryEntry.ResourceKind, "", ["web", "n1", "n2"]) { State = "running", Cause = cause };
-
-        Assert.Equal(isOutside, Assert.Single(HistoryAlerts.From(move)).HasOutsideCause);
-    }
+    public void Move_tells_whether_a_failure_may_have_caused_it(string cause, bool isOutside) =>
+        Assert.Equal(isOutside, Assert.Single(From(Move with { Cause = new(cause, "") })).HasOutsideCause);
 
     [Fact]
     public void Node_that_left_is_not_lost_and_a_minority_does_not_blame_the_others()
     {
-        var view = new HistoryEntry(At, "view", "", ["n1"]) { Id = "2.c lost", Members = ["n2", "n3"] };
-
-        Assert.Equal("n1 is lost", Assert.Single(HistoryAlerts.From(view)).Text);
-        Assert.Empty(HistoryAlerts.From(view with { Id = "2.c left" }));
+        Assert.Equal("n1 is lost", Assert.Single(From(new ClusterEvent.NodesLost(default, ["n1"], ["n2", "n3"]))).Text);
+        Assert.Empty(From(new ClusterEvent.NodesLeft(default, ["n1"], ["n2", "n3"], null)));
         Assert.Equal(
             ["n1 lost contact with n2", "n1 lost contact with n3"],
-            HistoryAlerts.From(view with { About = ["n2", "n3"], Members = ["n1"] }).Select(static each => each.Text));
+            From(new ClusterEvent.NodesLost(default, ["n2", "n3"], ["n1"])).Select(static each => each.Text));
     }
 
     [Fact]
@@ -75,6 +73,8 @@ public sealed class AlertContentTests
         Assert.All(lines, static line => Assert.True(Encoding.UTF8.GetByteCount(line) < 998 && line != "." && !line.Any(char.IsControl)));
         Assert.Contains("$(id)", mail, StringComparison.Ordinal);
     }
+
+    private static IEnumerable<AlertEvent> From(ClusterEvent happened) => TimelineAlerts.From(happened, new HistoryEntry(At, "", "", []));
 
     private static AlertMessage CreateMessage(string text) =>
         new("web", "n1", IsQuorate: false, [new AlertEvent(AlertKinds.ResourceFailed, "key", At, text, text) { Detail = text }]);

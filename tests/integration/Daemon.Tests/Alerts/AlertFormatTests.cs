@@ -43,13 +43,13 @@ public sealed class AlertFormatTests
     }
 
     [Fact]
-    public void Node_without_quorum_does_not_keep_the_alert_of_a_service_firing()
+    public void Node_without_quorum_keeps_the_alert_of_a_service_firing()
     {
         var loss = Failure with { Kind = AlertKinds.NodeLost, About = "n2", Incident = "node:n2" };
 
         var alerts = JsonNode.Parse(AlertmanagerFormat.Format(CreateMessage() with { IsQuorate = false, Open = [Failure, loss] }));
 
-        Assert.Equal("node:n2", (string?)Assert.Single(alerts!.AsArray())!["labels"]!["incident"]);
+        Assert.Equal([Failure.Incident, "node:n2"], alerts!.AsArray().Select(static each => (string?)each!["labels"]!["incident"]));
     }
 
     [Fact]

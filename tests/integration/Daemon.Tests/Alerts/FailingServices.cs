@@ -1,7 +1,10 @@
 using Membership.Configuration;
 using Membership.Daemon.Alerts;
 using Membership.Daemon.Alerts.Incidents;
+using Membership.Daemon.Tests.Problems;
+using Membership.Daemon.Timeline;
 using Membership.V1;
+using ResourceState = Membership.Failover.ResourceState;
 
 namespace Membership.Daemon.Tests.Alerts;
 
@@ -11,29 +14,42 @@ internal sealed class FailingServices
     private readonly AlertCluster _cluster;
     private readonly Dictionary<string, ServiceFacts> _services = new()
     {
-        ["job"] = new("job-ip", "n1", IsRunning: true),
-        ["job-ip"] = new("job-ip", "n1", IsRunning: true),
-        ["db"] = new("db", "n1", IsRunning: true),
+        ["job"] = new("job-ip", "n1"),
+        ["job-ip"] = new("job-ip", "n1"),
+        ["db"] = new("db", "n1"),
     };
 
+    private readonly Dictionary<string, ServiceRecord> _records;
     private int _eventCount;
 
     public FailingServices(AlertCluster cluster)
     {
         _cluster = cluster;
-        cluster.Facts = new IncidentFacts(_services) { Members = ["n1", "n2", "n3"] };
+        var running = new ServiceRecord(default).WithState(ResourceState.Running);
+        _records = _services.Keys.ToDictionary(static name => name, _ => running);
+        cluster.Facts = new IncidentFacts(_services) { Members = ["n1", "n2", "n3"], Records = _records };
+        cluster.SecondPassed = () =>
+        {
+            foreach (var name in _services.Keys) _records[name] = _records[name].AdvanceTo(_records[name].At + TimeSpan.FromSeconds(1));
+        };
     }
 
     public string Node => _services["job"].Owner!;
 
-    public void Fail(string name = "job") => _cluster.Observe(
-        new AlertEvent(AlertKinds.ResourceFailed, $"{++_eventCount}", default, name, $"{name} failed on {_services[name].Owner}"));
+    /// <summary>Lets a service fail once. The table forgets that at once, as it does at a retry.</summary>
+    public void Fail(string name = "job")
+    {
+        var failed = ProblemFactsBuilder.CreateResourceStatus(ResourceState.Starting, 1, "", (1, 1, "exit 1"));
+        _records[name] = _records[name].CountFailures(failed, []).CountFailures(failed with { Failures = [] }, []);
+        _cluster.Observe(
+            new AlertEvent(AlertKinds.ResourceFailed, $"{++_eventCount}", default, name, $"{name} failed on {_services[name].Owner}"));
+    }
 
     public void Move(string to, bool hasOutsideCause = false, string? orderedTo = null)
     {
         foreach (var name in (string[])["job-ip", "job"])
         {
-            var move = HistoryAlerts.CreateMove($"{++_eventCount}", default, name, _services[name].Owner!, to);
+            var move = AlertEvent.CreateMove($"{++_eventCount}", default, name, _services[name].Owner!, to);
             _services[name] = _services[name] with { Owner = to, MovedTo = orderedTo ?? _services[name].MovedTo };
             _cluster.Observe(move with { HasOutsideCause = hasOutsideCause });
         }
@@ -41,7 +57,8 @@ internal sealed class FailingServices
 
     public void SetNonCritical() => _services["job"] = _services["job"] with { FailsAlone = true };
 
-    public void SetRunning(bool isRunning) => _services["job"] = _services["job"] with { IsRunning = isRunning };
+    public void SetRunning(bool isRunning) =>
+        _records["job"] = _records["job"].WithState(isRunning ? ResourceState.Running : ResourceState.Stopped);
 
     /// <summary>Replaces the problems. An outage of job also affects job-ip.</summary>
     public void List(string? kind, ProblemLevel level = ProblemLevel.Warning)

@@ -1,4 +1,4 @@
-using Membership.Daemon.Fencing;
+using Membership.Daemon.Timeline;
 using Membership.Failover;
 using Membership.Links;
 

@@ -2,6 +2,7 @@ using Membership.Configuration;
 using Membership.Daemon.History;
 using Membership.Daemon.Infrastructure;
 using Membership.Daemon.Ring;
+using Membership.Daemon.Timeline;
 using Membership.Dlm;
 using Membership.Failover;
 using Membership.Links;
@@ -15,8 +16,8 @@ namespace Membership.Daemon.Tests.History;
 /// <summary>Tests which events produce a history entry, and the text of each entry.</summary>
 public sealed class HistoryEntryBuilderTests
 {
-    private static readonly DateTimeOffset Start = new(2026, 12, 21, 3, 12, 0, TimeSpan.Zero);
-    private readonly HistoryEntryBuilder _builder;
+    private static readonly DateTimeOffset Start = RecordingCluster.Start;
+    private readonly TestRecorder _recorder;
     private readonly List<string> _lines = [];
     private uint _rings;
     private ulong _incarnationOfNode3 = 1;
@@ -28,9 +29,9 @@ public sealed class HistoryEntryBuilderTests
         // Not null: the file is valid.
         var configuration = ConfigurationReader.Read(
             "/m.yaml", System.Text.Encoding.UTF8.GetBytes($"cluster: lab\nkey_file: k\ntiming: lan\nnodes:\n{nodes}"), "n2").Configuration!;
-        _builder = new HistoryEntryBuilder(
+        _recorder = new TestRecorder(
             new NodeId(2), new CurrentConfiguration(configuration),
-            [new HistoryEntry(Start, "resource", "old runs on n1", ["old", "n1"]) { Id = "old 1 Running" }]);
+            new HistoryEntry(Start, "resource", "old runs on n1", ["old", "n1"]) { Id = "old 1 Running" });
     }
 
     [Fact]
@@ -82,18 +83,17 @@ public sealed class HistoryEntryBuilderTests
     public void View_waits_for_a_leave_notice_that_it_has_overtaken()
     {
         InstallView(0, 1, 2, 3);
-        var backlog = new ReportBacklog(_builder);
+        var backlog = new ReportBacklog(_recorder.Timeline);
         var notice = new NodeLogEvent.Peer(new NodeId(3), new IncarnationId(1, 1), PeerState.Dead, PeerChangeReason.Left);
         ViewMember[] survivors = [new(new NodeId(1), 1), new(new NodeId(2), 1)];
         var view = new View(ViewId.Regular(new RingId(new NodeId(1), 2, 1)), survivors, null, [], []);
 
-        backlog.Add(new RingEvent.View(view, default), Start.AddSeconds(5));
-        var early = backlog.TakeSettled(Start.AddSeconds(5.01));
-        backlog.Add(new RingEvent.FromNode(notice, default), Start.AddSeconds(5.02));
-        var entry = Assert.Single(backlog.TakeSettled(Start.AddSeconds(6)));
+        backlog.Add(new RingEvent.View(view, default), At(5));
+        backlog.Advance(At(5.01));
+        backlog.Add(new RingEvent.FromNode(notice, default), At(5.02));
+        Feed(_ => backlog.Advance(At(8)));
 
-        Assert.Empty(early);
-        Assert.Equal(("n3 left the cluster", Start.AddSeconds(5)), (entry.Text, entry.At));
+        Assert.Equal(("n3 left the cluster", Start.AddSeconds(5)), (_recorder.Entries[^1].Text, _recorder.Entries[^1].At));
     }
 
     [Fact]
@@ -228,22 +228,32 @@ public sealed class HistoryEntryBuilderTests
             new ResourceSpec(name, "process", attributes), state, where, where, reason ?? "", 1, false, false, null,
             failures is { } failed ? [KeyValuePair.Create(new NodeId(failed.Node), new ResourceFailure(1, 1, failed.Reason))] : [], [],
             null, needsOperator ? new Quorum.Outlook.Needs(new Quorum.Remedy(default)) : Quorum.Outlook.Serving.Plain);
-        RecordLines(_builder.CreateEntries(
+        Feed(timeline => timeline.OnResources(
+            At(at),
             FailoverState.Unknown with
             {
                 IsPrimary = true,
                 Position = new LogPosition(1, (ulong)(at * 1000)),
                 Resources = [resource],
                 ConfigurationDigest = ResourceSpecCodec.Digest([resource.Spec]),
-            },
-            Start.AddSeconds(at)));
+            }));
     }
 
-    private void HandleEvent(double at, RingEvent ringEvent) => RecordLines(_builder.CreateEntries(ringEvent, Start.AddSeconds(at)));
+    private static Instant At(double seconds) => default(Instant) + TimeSpan.FromSeconds(seconds);
 
-    private void FlushSettledLinks(double at) => RecordLines(_builder.CreateSettledEntries(Start.AddSeconds(at)));
+    private void HandleEvent(double at, RingEvent ringEvent) => Feed(timeline =>
+    {
+        timeline.OnRingEvent(At(at), ringEvent);
+        timeline.EndWait();
+    });
 
-    private void RecordLines(IEnumerable<HistoryEntry> entries) =>
-        _lines.AddRange(
-            entries.Select(static each => each.Kind == "resource" ? $"{each.Text} ({each.Reason}; {each.SilentMs} ms)" : each.Text));
+    private void FlushSettledLinks(double at) => Feed(timeline => timeline.OnTick(At(at)));
+
+    private void Feed(Action<ClusterTimeline> input)
+    {
+        var before = _recorder.Entries.Count;
+        _recorder.Feed(input);
+        _lines.AddRange(_recorder.Entries.Skip(before)
+            .Select(static each => each.Kind == "resource" ? $"{each.Text} ({each.Reason}; {each.SilentMs} ms)" : each.Text));
+    }
 }

@@ -19,10 +19,20 @@ public sealed class HistoryFileTests : IDisposable
         File.AppendAllText(CurrentFile, "{\"at\":\"2026-");
         Open().Append([]);
 
-        var read = Assert.Single(Open().Read());
+        var read = Assert.Single(Open().ReadBackwards());
 
         Assert.Equal(("n1 is lost", "\"quoted\"\nand more"), (read.Text, read.Reason));
         Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(CurrentFile));
+    }
+
+    [Fact]
+    public void Truncated_line_does_not_swallow_the_next_entry()
+    {
+        File.WriteAllText(CurrentFile, "{\"at\":\"2026-");
+
+        Open().Append([new HistoryEntry(DateTimeOffset.UnixEpoch, "start", "the daemon on n1 started", ["n1"])]);
+
+        Assert.Equal("start", Assert.Single(Open().ReadBackwards()).Kind);
     }
 
     [Fact]
@@ -31,7 +41,7 @@ public sealed class HistoryFileTests : IDisposable
         File.WriteAllText(
             CurrentFile, """{"at":"2026-01-01T00:00:00+00:00","kind":"files","text":"changed","about":[],"reason":"a: -pZebra"}""" + "\n");
 
-        Assert.Equal("⟦a: -pZebra⟧", Assert.Single(Open().Read()).Reason);
+        Assert.Equal("⟦a: -pZebra⟧", Assert.Single(Open().ReadBackwards()).Reason);
     }
 
     [Theory]
@@ -43,7 +53,7 @@ public sealed class HistoryFileTests : IDisposable
     {
         File.WriteAllText(CurrentFile, $$"""{"at":"2026-12-21T11:00:00Z","kind":"{{kind}}","text":"","about":["web"],"id":"{{id}}"}""");
 
-        Assert.Equal(state, Assert.Single(Open().Read()).State);
+        Assert.Equal(state, Assert.Single(Open().ReadBackwards()).State);
     }
 
     [Fact]
@@ -55,8 +65,8 @@ public sealed class HistoryFileTests : IDisposable
             file.Append([new HistoryEntry(DateTimeOffset.UnixEpoch.AddSeconds(number), "view", $"{number} {padding}", [])]);
 
         Assert.InRange(_directory.GetFiles().Sum(static each => each.Length), 1, 2 * HistoryFile.BytesMax);
-        Assert.StartsWith("99 ", file.Read()[^1].Text, StringComparison.Ordinal);
-        Assert.False(file.Read()[0].Text.StartsWith("0 ", StringComparison.Ordinal));
+        Assert.StartsWith("99 ", file.ReadBackwards().First().Text, StringComparison.Ordinal);
+        Assert.False(file.ReadBackwards().Last().Text.StartsWith("0 ", StringComparison.Ordinal));
     }
 
     [Fact]

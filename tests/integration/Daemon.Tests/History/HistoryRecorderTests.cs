@@ -3,6 +3,7 @@ using Membership.Daemon.Access;
 using Membership.Daemon.History;
 using Membership.Daemon.Infrastructure;
 using Membership.Daemon.Ring;
+using Membership.Daemon.Timeline;
 using Membership.Dlm;
 using Membership.Links;
 using Membership.Node;
@@ -53,7 +54,7 @@ public sealed class HistoryRecorderTests : IDisposable
     public async Task Reports_that_overflow_the_queue_are_recorded_as_a_gap()
     {
         var module = Open();
-        for (var count = 0; count < HistoryRecorder.PendingReportsMax + 2; count++) module.RecordResources(Failover.FailoverState.Unknown);
+        for (var count = 0; count < TimelineHost.PendingReportsMax + 2; count++) module.RecordResources(Failover.FailoverState.Unknown);
 
         await RunAsync(module, static () => { });
 
@@ -69,7 +70,7 @@ public sealed class HistoryRecorderTests : IDisposable
         await running;
     }
 
-    private IReadOnlyList<HistoryEntry> Read() => new HistoryFile(_directory.FullName, static () => { }).Read();
+    private IReadOnlyList<HistoryEntry> Read() => [.. new HistoryFile(_directory.FullName, static () => { }).ReadBackwards().Reverse()];
 
     private HistoryRecorder Open()
     {

@@ -1,6 +1,7 @@
 using Membership.Daemon.History;
 using Membership.Daemon.Infrastructure;
 using Membership.Daemon.Tests.Problems;
+using Membership.Daemon.Timeline;
 using Membership.Failover;
 using Membership.KeeperContract;
 using Membership.Links;
@@ -44,13 +45,14 @@ public sealed class OutageHistoryTests
     public void Default_listing_has_only_the_transitions_that_took_long()
     {
         using var lab = RunBrokenConfiguration();
+        using var history = new ScratchHistory(lab.History(1), lab.Now);
 
         Assert.Equal(["web is starting on n1", "web is starting on n2"], ListTransitions(new GetHistoryRequest()));
         Assert.Contains("web-ip is stopping on n3", ListTransitions(new GetHistoryRequest { AllTransitions = true }));
         Assert.Contains("web-ip is stopping on n3", ListTransitions(new GetHistoryRequest { TransitionsOf = "web-ip" }));
         Assert.DoesNotContain("web-ip is stopping on n3", ListTransitions(new GetHistoryRequest { TransitionsOf = "web" }));
 
-        IEnumerable<string> ListTransitions(GetHistoryRequest request) => TransitionFilter.Apply(lab.History(1), request, lab.Now)
+        IEnumerable<string> ListTransitions(GetHistoryRequest request) => history.Read(request).Events
             .Where(static entry => entry.Kind == HistoryEntry.TransitionKind)
             .Select(static entry => entry.Text);
     }
@@ -181,7 +183,7 @@ public sealed class OutageHistoryTests
         (NodeId Sender, Operation.Ended Report)[] ends =
             [(n3, new("web", 1, HasFailed: false, LeaseEnded: true, "stopped on request"))];
         var causes = new OutageCauseFinder(
-            RecordingCluster.Start, new Dictionary<string, TrackedResource>(), new(n3, configuration), configuration)
+            default, new Dictionary<string, TrackedResource>(), new(n3, configuration), configuration)
         {
             Ends = ends.ToLookup(static end => end.Report.Name),
             Resources = [web],
@@ -378,6 +380,30 @@ public sealed class OutageHistoryTests
 
         Assert.Equal((OutageCause.External, true), (lab.LastState(2, "web").Cause, lab.LastState(2, "web").SilentMs > 2900));
         Assert.Equal(("running", 0), (lab.LastState(2, "mail").State, lab.LastState(2, "mail").SilentMs));
+    }
+
+    [Fact]
+    public void Outage_begins_at_the_first_failed_check_on_every_member()
+    {
+        using var lab = new RecordingCluster("web prefer=1");
+        lab.RunUntil(60);
+
+        var number = lab.Cluster.StatusOf("web").StartNumber;
+        lab[1].Failover.OnKeeperEvent(new KeeperEvent.Stopped("web", number, "no answer", true, false) { FailingMs = 15_000 }, lab[1]);
+        lab.RunUntil(61);
+
+        Assert.All([1, 2, 3], node => Assert.InRange(lab.LastState(node, "web").SilentMs, 15_000, 16_000));
+    }
+
+    [Fact]
+    public void Problem_of_a_service_that_is_down_is_as_old_as_its_outage()
+    {
+        using var lab = new RecordingCluster("web");
+        FailEverywhere(lab);
+
+        lab.RunUntil(62);
+
+        Assert.Equal(TimeSpan.FromSeconds(60), Assert.Single(lab.DetectProblems(2)).Duration);
     }
 
     /// <summary>A typing error in the service's configuration takes it down from 11:10:34 to 11:11:15, while its address moves.</summary>

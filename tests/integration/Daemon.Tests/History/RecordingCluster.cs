@@ -4,7 +4,6 @@ using Membership.Daemon.Fencing;
 using Membership.Daemon.History;
 using Membership.Daemon.Infrastructure;
 using Membership.Daemon.Problems;
-using Membership.Daemon.Resources;
 using Membership.Daemon.Ring;
 using Membership.Daemon.Tests.Problems;
 using Membership.Failover.Tests;
@@ -22,9 +21,7 @@ internal sealed class RecordingCluster : IDisposable
 
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("membership-history-");
     private readonly CurrentConfiguration _configuration;
-    private readonly Dictionary<TestNode, (HistoryEntryBuilder Builder, List<HistoryEntry> Entries, FencingHistory Fencing)> _recorders =
-        [];
-    private readonly Dictionary<TestNode, ResourceHistory> _states = [];
+    private readonly Dictionary<TestNode, (TestRecorder Recorder, FencingHistory Fencing)> _recorders = [];
     private readonly FakeTimeProvider _clock = new(Start);
     private TimeSpan _sinceToken;
 
@@ -39,7 +36,7 @@ internal sealed class RecordingCluster : IDisposable
         _configuration = new CurrentConfiguration(ConfigurationReader.Read("/m.yaml", file, "n1").Configuration!);
         Cluster = new FailoverTestCluster(3, resources);
         Cluster.FenceDevices.Configure();
-        foreach (var node in Cluster.Nodes) BeginRecording(node, []);
+        foreach (var node in Cluster.Nodes) BeginRecording(node, new TestRecorder(node.Id, _configuration));
         FormViews([1, 2, 3]);
         Cluster.RunForSeconds(2);
     }
@@ -53,20 +50,19 @@ internal sealed class RecordingCluster : IDisposable
     public void Dispose() => _directory.Delete(recursive: true);
 
     /// <summary>Returns the entries that a node has recorded, oldest first.</summary>
-    public IReadOnlyList<HistoryEntry> History(int node) => [.. _recorders[Cluster[node]].Entries.OrderBy(static entry => entry.At)];
+    public IReadOnlyList<HistoryEntry> History(int node) => [.. Recorder(node).Entries.OrderBy(static entry => entry.At)];
 
     /// <summary>Returns a node's last entry about the state of a resource.</summary>
     public HistoryEntry LastState(int node, string name) =>
         History(node).Last(entry => entry.Kind is HistoryEntry.ResourceKind or HistoryEntry.TransitionKind && entry.About[0] == name);
 
-    public IEnumerable<AlertEvent> Alerts(int node) => History(node).SelectMany(HistoryAlerts.From);
+    public IEnumerable<AlertEvent> Alerts(int node) => Recorder(node).Alerts;
 
     /// <summary>Returns the problems of outages and failures, as a node detects them now.</summary>
     public IEnumerable<Problem> DetectProblems(int node)
     {
-        var facts = new ProblemFactsBuilder(3, node).Facts;
-        // Not null: the builder always has a ring.
-        facts = facts with { Resources = _states[Cluster[node]].Current, Ring = facts.Ring! with { Now = Cluster.Now } };
+        var builder = new ProblemFactsBuilder(3, node) { Resources = Cluster[node].Failover.State, ResourceTime = Cluster.Now };
+        var facts = builder.Facts with { Services = Recorder(node).Timeline.GetServices(Cluster.Now) };
         return OutageProblems.Detect(facts).Concat(ResourceProblems.Detect(facts));
     }
 
@@ -76,12 +72,12 @@ internal sealed class RecordingCluster : IDisposable
     public void RunUntil(double seconds)
     {
         Cluster.RunForSeconds((Start.AddSeconds(seconds) - Now).TotalSeconds);
-        foreach (var (builder, entries, _) in _recorders.Values) entries.AddRange(builder.CreateSettledEntries(Now));
+        foreach (var (recorder, _) in _recorders.Values) recorder.Feed(timeline => timeline.OnTick(Cluster.Now));
     }
 
     /// <summary>Passes an event that makes no entry of its own to a node's history.</summary>
     public void Report(int node, NodeLogEvent fact) =>
-        Assert.Empty(_recorders[Cluster[node]].Builder.CreateEntries(new RingEvent.FromNode(fact, default), Now));
+        Recorder(node).Feed(timeline => timeline.OnRingEvent(Cluster.Now, new RingEvent.FromNode(fact, default)));
 
     /// <summary>Stops the token for a time, so that no lease is renewed. New views must be formed afterwards.</summary>
     public void LoseToken(double seconds)
@@ -94,7 +90,8 @@ internal sealed class RecordingCluster : IDisposable
     public void RestartDaemon(int node)
     {
         Cluster[node].RestartDaemon();
-        BeginRecording(Cluster[node], _recorders[Cluster[node]].Entries);
+        Recorder(node).Restart();
+        BeginRecording(Cluster[node], Recorder(node));
         Cluster[node].SendKeeperReport();
     }
 
@@ -114,7 +111,7 @@ internal sealed class RecordingCluster : IDisposable
                 new RingEvent.FromNode(gathering, default), new RingEvent.View(view, default),
                 new RingEvent.Quorum(Cluster.CreateQuorumState(node, view), default),
             ];
-            foreach (var ringEvent in events) _recorders[node].Entries.AddRange(_recorders[node].Builder.CreateEntries(ringEvent, Now));
+            foreach (var ringEvent in events) _recorders[node].Recorder.Feed(timeline => timeline.OnRingEvent(Cluster.Now, ringEvent));
         }
 
         _sinceToken = TimeSpan.Zero;
@@ -122,21 +119,20 @@ internal sealed class RecordingCluster : IDisposable
         Cluster.Settle();
     }
 
-    private void BeginRecording(TestNode node, List<HistoryEntry> entries)
+    private TestRecorder Recorder(int node) => _recorders[Cluster[node]].Recorder;
+
+    private void BeginRecording(TestNode node, TestRecorder recorder)
     {
-        var builder = new HistoryEntryBuilder(node.Id, _configuration, [.. entries]);
         var fencing = new FencingHistory(
             _directory.CreateSubdirectory($"{node.Id}").FullName, _configuration.GetDisplayName,
             static () => Assert.Fail("disk error"),
             _clock);
         _clock.SetUtcNow(Now);
         fencing.Load();
-        _recorders[node] = (builder, entries, fencing);
-        _states[node] = new ResourceHistory();
+        _recorders[node] = (recorder, fencing);
         node.StatePublished = state =>
         {
-            _states[node].Add(state, System.Diagnostics.Stopwatch.GetTimestamp(), Cluster.Now);
-            entries.AddRange(builder.CreateEntries(state, Now));
+            recorder.Feed(timeline => timeline.OnResources(Cluster.Now, state));
             _clock.SetUtcNow(Now);
             fencing.Update(state);
         };

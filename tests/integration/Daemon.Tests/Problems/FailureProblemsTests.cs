@@ -1,5 +1,4 @@
 using Membership.Daemon.Problems;
-using Membership.Daemon.Resources;
 using Membership.Failover;
 using Membership.Failover.Tests;
 using Membership.Links;
@@ -11,7 +10,7 @@ namespace Membership.Daemon.Tests.Problems;
 /// <summary>Tests the problem of a resource that has failed, over a series of states. The restart limit is 3.</summary>
 public sealed class FailureProblemsTests
 {
-    private readonly ResourceHistory _history = new();
+    private readonly ServiceObserver _observer = new();
     private Instant _now;
 
     [Fact]
@@ -42,7 +41,7 @@ public sealed class FailureProblemsTests
     public void Crashes_stay_a_warning_through_the_failovers_and_retries_of_the_real_table_until_they_are_cleared()
     {
         var cluster = new FailoverTestCluster(2, "web");
-        cluster[2].StatePublished = state => _history.Add(state, 1, cluster.Now);
+        cluster[2].StatePublished = state => _observer.Add(state, cluster.Now);
         cluster.FormViews([1, 2]);
         cluster.RunForSeconds(5);
 
@@ -66,7 +65,7 @@ public sealed class FailureProblemsTests
     public void Start_after_a_repair_ends_the_warning()
     {
         var cluster = new FailoverTestCluster(2, "data device=/dev/a:/a prefer=1; web with=data");
-        cluster[2].StatePublished = state => _history.Add(state, 1, cluster.Now);
+        cluster[2].StatePublished = state => _observer.Add(state, cluster.Now);
         cluster.FormViews([1, 2]);
         cluster.RunForSeconds(15);
         while (cluster.StatusOf("web").Owner is { } owner)
@@ -145,6 +144,15 @@ public sealed class FailureProblemsTests
                 new ProblemFactsBuilder(2).Facts, CreateResourceStatus(ResourceState.Running, 1, "", (2, 4, "gone")))?.Text,
             StringComparison.Ordinal);
 
+    [Fact]
+    public void Quoted_error_is_the_newest_even_if_another_node_has_failed_more_often()
+    {
+        _observer.Add(CreateFailoverState(CreateResourceStatus(ResourceState.Running, 2, "", (3, 4, "old"))), _now);
+        _observer.Add(CreateFailoverState(CreateResourceStatus(ResourceState.Running, 2, "", (2, 1, "new"), (3, 4, "old"))), _now);
+
+        Assert.StartsWith("web failed on n3 and n2. Last error on n2: new.", Detect()?.Text, StringComparison.Ordinal);
+    }
+
     private void CrashUntilRetry(int uptime)
     {
         for (var failures = 0; failures < 4; failures++)
@@ -160,14 +168,9 @@ public sealed class FailureProblemsTests
     private void Publish(ResourceState state, int failures, int seconds, params AppliedOperation[] applied)
     {
         var web = CreateResourceStatus(state, 1, "", failures == 0 ? [] : [(1, failures, "exit 1")]);
-        _history.Add(CreateFailoverState(web with { Spec = new("web", "process", "{}") }) with { Applied = applied }, 1, _now);
+        _observer.Add(CreateFailoverState(web with { Spec = new("web", "process", "{}") }) with { Applied = applied }, _now);
         _now += TimeSpan.FromSeconds(seconds);
     }
 
-    private Problem? Detect()
-    {
-        var (facts, snapshot) = (new ProblemFactsBuilder(2).Facts, _history.Current!);   // not null: a state has been published
-        var ring = facts.Ring! with { Now = _now };   // not null: the builder always has one
-        return FailureProblems.Detect(facts with { Resources = snapshot, Ring = ring }, snapshot.State.Resources[^1]);
-    }
+    private Problem? Detect() => FailureProblems.Detect(_observer.GetFacts(_now), _observer.State.Resources[^1]);
 }

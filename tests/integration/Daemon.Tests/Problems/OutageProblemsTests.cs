@@ -1,5 +1,4 @@
 using Membership.Daemon.Problems;
-using Membership.Daemon.Resources;
 using Membership.Failover;
 using Membership.Failover.Tests;
 using Microsoft.Extensions.Time.Testing;
@@ -69,18 +68,18 @@ public sealed class OutageProblemsTests
     [Fact]
     public void Retry_of_a_resource_that_has_failed_everywhere_does_not_end_its_outage()
     {
-        var (lab, history) = (FailoverTestCluster.CreateFormed(3, "db only=1 restarts=0"), new ResourceHistory());
+        var (lab, observer) = (FailoverTestCluster.CreateFormed(3, "db only=1 restarts=0"), new ServiceObserver());
         lab[1].ResourcesThatHangOnStart.Add("db");
         lab[1].FailResource("db");
         lab.Settle();
-        history.Add(lab[2].Failover.State, 0, lab.Now);
+        observer.Add(lab[2].Failover.State, lab.Now);
 
         lab[1].FailingResources.Clear();
         lab.RunForSeconds(5);
-        history.Add(lab[2].Failover.State, 0, lab.Now);
+        observer.Add(lab[2].Failover.State, lab.Now);
 
         Assert.Equal(ResourceState.Starting, lab.StatusOf("db").State);
-        var problem = Assert.Single(OutageProblems.Detect(new ProblemFactsBuilder(3).Facts with { Resources = history.Current }));
+        var problem = Assert.Single(OutageProblems.Detect(observer.GetFacts(lab.Now)));
         Assert.Equal(("resource-down:db", ProblemLevel.Critical), (problem.Id, problem.Level));
         Assert.Equal("mbr resource clear db", problem.SuggestedCommand);
     }

@@ -1,6 +1,6 @@
 using System.Net.Sockets;
 using Membership.Daemon.Output;
-using Membership.Daemon.Resources;
+using Membership.Daemon.Tests.Problems;
 using Membership.Failover;
 using Membership.KeeperContract;
 using Membership.V1;
@@ -13,7 +13,7 @@ namespace Membership.Daemon.Tests.Resources;
 /// <summary>Tests whose output is shown and to whom, and that nothing waits long for it.</summary>
 public sealed class RecentOutputTests
 {
-    private readonly ResourceHistory _history = new();
+    private readonly ServiceObserver _observer = new();
     private readonly FakeTimeProvider _time = new();
     private readonly List<OutputSource> _asked = [];
     private readonly RecentOutputReader _reader;
@@ -121,14 +121,11 @@ public sealed class RecentOutputTests
     private void Publish(int owner, params (int Node, int Count, string Reason)[] failures)
     {
         var web = CreateResourceStatus(ResourceState.Running, owner, "", failures) with { Spec = new ResourceSpec("web", "process", "{}") };
-        _history.Add(CreateFailoverState(web), LeasePage.MonotonicNowNs);
+        _observer.Add(CreateFailoverState(web), default);
     }
 
-    private Task<RecentOutput?> ReadAsync(Role role = Role.Operate)
-    {
-        var known = Assert.IsType<ResourceSnapshot>(_history.Current);
-        return _reader.ReadAsync(known, known.State.Resources, role, _time.GetUtcNow().UtcDateTime.AddSeconds(1));
-    }
+    private Task<RecentOutput?> ReadAsync(Role role = Role.Operate) =>
+        _reader.ReadAsync(_observer.GetServices(default), _observer.State.Resources, role, _time.GetUtcNow().UtcDateTime.AddSeconds(1));
 
     private async Task<(string Node, bool Failed)> ReadSourceAsync()
     {

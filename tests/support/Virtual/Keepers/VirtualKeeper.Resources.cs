@@ -19,7 +19,7 @@ internal sealed partial class VirtualKeeper
     private readonly List<VirtualResource> _resources = [];
     private readonly Dictionary<ulong, VirtualService> _endedServices = [];
     private readonly Dictionary<string, ProgramDefect> _defects = [];
-    private readonly Dictionary<string, (Health Result, long Until)> _checkFailures = [];
+    private readonly Dictionary<string, (Health Result, long Until, long? Since)> _checkFailures = [];
     private readonly Dictionary<string, int> _startCommandCounts = [];
     private readonly Dictionary<string, long> _foreignMasterEnds = [];
 
@@ -99,11 +99,19 @@ internal sealed partial class VirtualKeeper
     public ProgramDefect? FindDefect(string name) => _defects.GetValueOrDefault(name);
 
     /// <summary>Makes the health checks of a resource return a result for some nanoseconds, although its process runs.</summary>
-    public void FailChecks(string name, Health result, long duration)
+    /// <param name="toleratedFor">The time until enough checks have failed in a row for that result.</param>
+    public void FailChecks(string name, Health result, long duration, long toleratedFor = 0)
     {
-        _checkFailures[name] = (result, world.Now + duration);
-        RunWhenAwake(0, () => FindActive(name)?.EndWait());
+        _checkFailures[name] = (result, world.Now + duration, toleratedFor > 0 ? world.Now : null);
+        RunWhenAwake(toleratedFor, () => FindActive(name)?.EndWait());
     }
+
+    public TimeSpan GetFailingTime(string name) => TimeSpan.FromTicks((world.Now - _checkFailures[name].Since ?? 0) / 100);
+
+    /// <summary>Returns true if a client would get an answer from the resource on this host, whether or not the lease covers it.</summary>
+    public bool Answers(string name) => FindCheckFailure(name) is null && ListResources(name).Any(static each =>
+        each is { HasProcess: true, Service: { IsFrozen: false, IsTerminating: false }, Run.Record.State: RunState.Running }
+        and not { Run: { IsSuspended: true, Record.ExpiryPolicy.Action: LeaseExpiryAction.Silence } });
 
     public Health? FindCheckFailure(string name) =>
         _checkFailures.TryGetValue(name, out var failure) && world.Now < failure.Until ? failure.Result : null;

@@ -90,7 +90,8 @@ internal sealed class VirtualResource(SimulatedCluster world, SimulatedHost host
 
     public void BeginCheck() => Report(new RunEvent.Checked(
         !HasProcess ? new HealthCheckResult(Health.Exited, "it is not running") { IsStopped = true }
-        : Keeper.FindCheckFailure(Name) is { } failure ? new HealthCheckResult(failure, "its check fails")
+        : Keeper.FindCheckFailure(Name) is { } failure
+            ? new HealthCheckResult(failure, "its check fails") { FailingFor = Keeper.GetFailingTime(Name) }
         : HealthCheckResult.Healthy));
 
     public void BeginStop(StopCause cause, KeeperCommand.SetHold? release)

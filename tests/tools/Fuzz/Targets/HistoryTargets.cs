@@ -58,6 +58,8 @@ internal sealed class HistoryFileTarget : FileParserTarget
     {
         """{"at":"2026-12-21T03:12:00+00:00","kind":"view","text":"t","about":["n1"],"reason":"r","id":"i","members":["n1","n2"]}""",
         """{"at":"2026-12-21T03:12:00+00:00","kind":"resource","text":"t","about":["db","n1"],"silent_ms":5,"owner":"n1"}""",
+        """{"at":"2026-12-21T03:12:00+00:00","kind":"failure","text":"t","about":[],"loop":{"key":"k","since":"2026-12-21","count":3},"""
+        + """ "change":{"whole":true,"quorate":true,"members":["n1"],"resources":{"db":{"state":"failed","is_down":true},"ip":null}}}""",
         """{"at":"2026-12-21T03:12:00+00:00","machine":"n2","by":"n1","why":"w","outcome":"o","era":1,"place":2}""",
     }.Select((line, index) => new SeedInput($"line-{index}", Encoding.UTF8.GetBytes($"{line}\n")));
 
@@ -68,7 +70,10 @@ internal sealed class HistoryFileTarget : FileParserTarget
         var fencing = new FencingHistory(Folder, node => $"{node}", FailOnDiskError, TimeProvider.System);
         fencing.Load();
 
-        var bytes = new HistoryFile(Folder, FailOnDiskError).Read().Sum(historyEvent => historyEvent.ToProto().ToByteArray().Length + 1)
+        using var lines = new HistoryFile(Folder, FailOnDiskError).Open();
+        var listing = HistoryQuery.ReadEvents(lines, new() { AllTransitions = true, FoldCrashLoops = true }, DateTimeOffset.UnixEpoch);
+        var state = HistoryQuery.ReadState(lines, listing.Events.LastOrDefault()?.Position ?? "");
+        var bytes = listing.ToByteArray().Length + state.ToByteArray().Length
             + fencing.Records.Sum(historyEvent => historyEvent.ToProto().ToByteArray().Length + 1);
         return bytes > 0 ? 0 : 1;
     }

@@ -120,11 +120,7 @@ internal sealed class RestartWorkload(SimulationRun run) : ServingWorkload(run)
     {
         var change = (kind == "join" ? 0 : 1) - (_cutFromWitness.Remove(host) ? 1 : 0);
         if (kind != "join") _cutFromWitness[host] = kind == "cut";
-        foreach (var other in Hosts.Where(other => other != host && change != 0))
-        {
-            World.Network.ChangeLinkBlockCount(host.NodeIndex, other.NodeIndex, 0, change);
-            World.Network.ChangeLinkBlockCount(other.NodeIndex, host.NodeIndex, 0, change);
-        }
+        if (change != 0) LastingSteps.ChangeCut(Run, host, isCut: change > 0);
     }
 
     private void AwaitRest()

@@ -1,3 +1,4 @@
+using Membership.Simulation.Outages;
 using Membership.Simulation.Restarts;
 using Membership.Simulation.Runs;
 using Membership.Virtual;
@@ -61,6 +62,8 @@ internal static class WorkloadCatalog
         { Modes = ["majority", "witness", "two-node"], LeavesFaults = true, IsCalm = true },
         new("restart", 0, static run => new RestartWorkload(run), "lasting faults in every quorum mode, for the comparison of --restarts")
         { LeavesFaults = true, IsCalm = true },
+        new("outages", 0, static run => new OutageWorkload(run), "each node's history has the outages that really happened, each once")
+        { Modes = ["majority", "witness"], LeavesFaults = true, IsCalm = true },
         new("checkpoints", 3, static run => new CheckpointWorkload(run), "present and former lock holders share a checkpoint"),
         new("votes", 1, static run => new VoteWorkload(run), "operators change the votes")
         { Modes = [.. QuorumModes.All.Select(static mode => mode.Name).Except(["two-node"])] },

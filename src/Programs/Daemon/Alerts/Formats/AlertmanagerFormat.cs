@@ -1,6 +1,5 @@
 using System.Text.Json.Nodes;
 using Membership.Configuration;
-using Membership.Daemon.Alerts.Incidents;
 
 namespace Membership.Daemon.Alerts.Formats;
 
@@ -16,9 +15,7 @@ internal static class AlertmanagerFormat
 
     public static string Format(AlertMessage message)
     {
-        // Without quorum, this node cannot know whether the other side has seen the service recover.
-        var open = message.Open.Where(each => message.IsQuorate || !Incident.IsOfService(each.Incident ?? ""));
-        var firing = open.GroupBy(static each => each.Incident).Select(AlertMessage.SelectHeadline);
+        var firing = message.Open.GroupBy(static each => each.Incident).Select(AlertMessage.SelectHeadline);
         var ended = ListMentioned(message).DistinctBy(static each => (each.Alert.Incident, each.Severity))
             .Where(each => AlertMessage.GetSeverity(message.FindOpen(each.Alert.Incident)) != each.Severity);
         JsonNode[] alerts =

@@ -1,10 +1,10 @@
 namespace Membership.Daemon.Alerts.Incidents;
 
 /// <summary>Remembers where the receivers believe each service to run, and finds the moves across a restart of all daemons.</summary>
-/// <remarks>No member sees such a move happen, so the history makes no event of it. Deterministic and not thread-safe.</remarks>
+/// <remarks>No member sees such a move happen, so the timeline makes no event of it. Deterministic and not thread-safe.</remarks>
 internal sealed class AnnouncedPlacements
 {
-    /// <summary>The time within which the history reports a move that it has seen, and the other members' reports arrive.</summary>
+    /// <summary>The time within which the timeline reports a move that it has seen, and the other members' reports arrive.</summary>
     private static readonly TimeSpan ReportTime = TimeSpan.FromSeconds(10);
 
     private readonly Dictionary<string, string> _nodes = [];
@@ -28,9 +28,9 @@ internal sealed class AnnouncedPlacements
     /// <param name="isWithheld">Returns true for a service whose last move the receivers have yet to get.</param>
     public void Observe(TimeSpan step, IncidentFacts facts, Func<string, bool> isWithheld)
     {
-        foreach (var (service, state) in facts.Services)
+        foreach (var service in facts.Services.Keys)
         {
-            if (state.RunsOn is not { } node) continue;
+            if (facts.FindRunningNode(service) is not { } node) continue;
             if (_unchecked.TryGetValue(service, out var time)) _unchecked[service] = time + step;
             else if (!isWithheld(service)) _nodes[service] = node;
         }
@@ -51,10 +51,10 @@ internal sealed class AnnouncedPlacements
         List<AlertEvent> moves = [];
         foreach (var service in _unchecked.Where(static each => each.Value >= ReportTime).Select(static each => each.Key).Order().ToList())
         {
-            if (facts.Services.GetValueOrDefault(service)?.RunsOn is not { } node) continue;
+            if (facts.FindRunningNode(service) is not { } node) continue;
             if (node != _nodes[service])
             {
-                var move = HistoryAlerts.CreateMove($"{service} {clock:O} restart", clock, service, _nodes[service], node);
+                var move = AlertEvent.CreateMove($"{service} {clock:O} restart", clock, service, _nodes[service], node);
                 moves.Add(move with { Detail = "all nodes have restarted" });
             }
 

@@ -10,20 +10,11 @@ namespace Membership.Daemon.Alerts.Incidents;
 /// </remarks>
 internal sealed class EventEpisodes
 {
-    /// <summary>A service has recovered when it has run this many times as long as it ever did between two failures.</summary>
-    private const int RecoveryFactor = 3;
-
     /// <summary>How long a service must run if nobody waits for the news. Its first failures do not show how often it fails.</summary>
     private static readonly TimeSpan PatientRecoveryTime = TimeSpan.FromMinutes(5);
 
-    private static readonly TimeSpan RecoveryTimeMax = TimeSpan.FromMinutes(10);
-
     private readonly SortedDictionary<string, OpenEpisode> _open = new(StringComparer.Ordinal);
     private readonly Queue<EventEpisode> _ended = [];
-
-    /// <summary>For the incidents that have recently ended, how long the service has run. A relapse must run longer to end again.</summary>
-    private readonly Dictionary<string, TimeSpan> _recovered = [];
-
     private IncidentFacts _facts = IncidentFacts.None;
     private bool _isQuorate;
 
@@ -47,18 +38,10 @@ internal sealed class EventEpisodes
     public void Observe(TimeSpan step, AlertInputs inputs)
     {
         (_facts, _isQuorate) = (inputs.Facts, inputs.IsQuorate);
-        foreach (var (incident, runFor) in _recovered.ToList())
-        {
-            if (runFor < RecoveryTimeMax) _recovered[incident] = runFor + step;
-            else _recovered.Remove(incident);
-        }
-
         foreach (var (incident, open) in _open.Where(_ => inputs.IsQuorate))
         {
             var name = Incident.GetSubject(incident);
             open.CalmFor = Incident.IsOfNode(incident) && _facts.Absent.Contains(name) ? TimeSpan.Zero : open.CalmFor + step;
-            var isRunning = _facts.Services.GetValueOrDefault(name) is { IsRunning: true };
-            (open.RunFor, open.StoppedFor) = isRunning ? (open.RunFor + step, TimeSpan.Zero) : (open.RunFor, open.StoppedFor + step);
         }
     }
 
@@ -93,7 +76,6 @@ internal sealed class EventEpisodes
                 _ended.Enqueue(episode);
                 if (own is null || own.Record.Key != episode.Key) continue;
                 _open.Remove(episode.Incident);
-                if (own.RunFor > TimeSpan.Zero && own.StoppedFor == TimeSpan.Zero) _recovered[episode.Incident] = own.RunFor;
                 events.AddRange(CreateEnd(episode));
             }
             else if (own is not null) own.Adopt(episode);
@@ -119,7 +101,7 @@ internal sealed class EventEpisodes
     private IEnumerable<AlertEvent> CreateEnd(EventEpisode episode)
     {
         var name = Incident.GetSubject(episode.Incident);
-        var node = Incident.IsOfService(episode.Incident) ? _facts.Services.GetValueOrDefault(name)?.RunsOn : null;
+        var node = Incident.IsOfService(episode.Incident) ? _facts.FindRunningNode(name) : null;
         var text = Incident.IsOfNode(episode.Incident) ? $"{name} {(_facts.Members.Contains(name) ? "is back" : "was removed")}"
             : node is null ? $"{name} no longer fails, because it is stopped or removed"
             : $"{name} has recovered on {node}";
@@ -132,9 +114,9 @@ internal sealed class EventEpisodes
         };
         foreach (var move in episode.Moves)
         {
-            if (!move.IsWithheld || !_facts.Services.TryGetValue(move.Resource, out var service)) continue;
-            if ((service.RunsOn ?? move.Node) != move.Node) continue;
-            var moved = HistoryAlerts.CreateMove(
+            if (!move.IsWithheld || !_facts.Services.ContainsKey(move.Resource)) continue;
+            if ((_facts.FindRunningNode(move.Resource) ?? move.Node) != move.Node) continue;
+            var moved = AlertEvent.CreateMove(
                 move.Key, DateTimeOffset.FromUnixTimeMilliseconds(move.UnixMs), move.Resource, move.FromNode, move.Node);
             yield return moved with { Detail = $"the last move while {name} was failing", Incident = episode.Incident };
         }
@@ -148,7 +130,7 @@ internal sealed class EventEpisodes
         {
             var record = new EventEpisode { Incident = incident, Kind = alert.Kind, Key = alert.Key, Text = alert.Text };
             (record.BeganUnixMs, record.WithoutQuorum) = (alert.At.ToUnixTimeMilliseconds(), !_isQuorate);
-            _open[incident] = new OpenEpisode(record, alert) { RunFor = _recovered.GetValueOrDefault(incident) };
+            _open[incident] = new OpenEpisode(record, alert);
         }
 
         return alert;
@@ -161,10 +143,10 @@ internal sealed class EventEpisodes
         if (record.LastFailureKey != failure.Key)   // another member's report may have come first
         {
             (record.FailureCount, record.LastFailureKey) = (record.FailureCount + 1, failure.Key);
-            record.LongestRunMs = Math.Max(record.LongestRunMs, (long)open.RunFor.TotalMilliseconds);
+            var longestRun = _facts.Records.GetValueOrDefault(failure.About)?.LongestRun ?? TimeSpan.Zero;
+            record.LongestRunMs = Math.Max(record.LongestRunMs, (long)longestRun.TotalMilliseconds);
         }
 
-        open.RunFor = TimeSpan.Zero;
         return record.Key == failure.Key ? failure : null;
     }
 
@@ -204,11 +186,11 @@ internal sealed class EventEpisodes
     {
         if (open.CalmFor < ProblemEpisodes.SettleTime) return false;
         var (incident, name) = (open.Record.Incident, Incident.GetSubject(open.Record.Incident));
-        if (!Incident.IsOfService(incident)) return true;
-        if (_facts.Services.GetValueOrDefault(name) is not { IsRunning: true }) return open.StoppedFor >= ProblemEpisodes.SettleTime;
+        if (!Incident.IsOfService(incident) || _facts.Records.GetValueOrDefault(name) is not { } service) return true;
+        if (!service.IsRunning) return service.StoppedFor >= ProblemEpisodes.SettleTime;
         var isAwaited = wasCritical || open.Record.Moves.Any(static move => move.IsWithheld);
-        var neededMs = Math.Min((double)open.Record.LongestRunMs * RecoveryFactor, RecoveryTimeMax.TotalMilliseconds);
-        return open.RunFor.TotalMilliseconds >= neededMs && (isAwaited || open.RunFor >= PatientRecoveryTime);
+        return service.HasOutlasted(TimeSpan.FromMilliseconds(Math.Clamp(open.Record.LongestRunMs, 0, int.MaxValue)))
+            && (isAwaited || service.Uptime >= PatientRecoveryTime);
     }
 
     private sealed class OpenEpisode(EventEpisode record, AlertEvent latest)
@@ -219,12 +201,6 @@ internal sealed class EventEpisodes
 
         /// <summary>The time with quorum since the last failure, or since the node's return.</summary>
         public TimeSpan CalmFor { get; set; }
-
-        /// <summary>How long the service has run since its last failure.</summary>
-        public TimeSpan RunFor { get; set; }
-
-        /// <summary>How long it has not run, without a break.</summary>
-        public TimeSpan StoppedFor { get; set; }
 
         /// <summary>Members that were apart may have opened the incident with different events, and one may have seen more.</summary>
         public void Adopt(EventEpisode other)

@@ -1,3 +1,4 @@
+using Membership.Daemon.Timeline;
 using Membership.Failover;
 using Membership.Links;
 using Membership.Quorum;
@@ -5,10 +6,10 @@ using Membership.Requests;
 
 namespace Membership.Daemon.Alerts.Incidents;
 
-/// <summary>What the alerts need to know about a service. All nodes are given by name.</summary>
+/// <summary>The placement of a service, as the alerts need it. All nodes are given by name.</summary>
 /// <param name="Group">The head of its colocation group.</param>
 /// <param name="Owner">The node on which it starts, runs or stops, or null.</param>
-internal sealed record ServiceFacts(string Group, string? Owner, bool IsRunning)
+internal sealed record ServiceFacts(string Group, string? Owner)
 {
     /// <summary>The node to which an operator has moved its group, or null.</summary>
     public string? MovedTo { get; init; }
@@ -18,14 +19,15 @@ internal sealed record ServiceFacts(string Group, string? Owner, bool IsRunning)
 
     /// <summary>It is not critical for its group, so its failures move nothing.</summary>
     public bool FailsAlone { get; init; }
-
-    public string? RunsOn => IsRunning ? Owner : null;
 }
 
 /// <summary>The present state of the services and nodes, by name.</summary>
 internal sealed record IncidentFacts(IReadOnlyDictionary<string, ServiceFacts> Services)
 {
     public static IncidentFacts None { get; } = new(new Dictionary<string, ServiceFacts>());
+
+    /// <summary>The timeline's record of each service, which alone tells whether it runs and has recovered.</summary>
+    public IReadOnlyDictionary<string, ServiceRecord> Records { get; init; } = new Dictionary<string, ServiceRecord>();
 
     public IReadOnlyCollection<string> Members { get; init; } = [];
 
@@ -45,7 +47,7 @@ internal sealed record IncidentFacts(IReadOnlyDictionary<string, ServiceFacts> S
         };
 
         ServiceFacts Describe(ResourceStatus resource) =>
-            new(groups.FindHead(resource).Spec.Name, NameOf(resource.Owner), resource.State == ResourceState.Running)
+            new(groups.FindHead(resource).Spec.Name, NameOf(resource.Owner))
             {
                 MovedTo = NameOf(groups.FindHead(resource).MovedTo),
                 FailedOn = [.. resource.Failures.Select(failure => nameOf(failure.Key))],
@@ -54,6 +56,10 @@ internal sealed record IncidentFacts(IReadOnlyDictionary<string, ServiceFacts> S
 
         string? NameOf(NodeId? node) => node is { } id ? nameOf(id) : null;
     }
+
+    /// <summary>Returns the node on which a service is running, or null.</summary>
+    public string? FindRunningNode(string service) =>
+        Records.GetValueOrDefault(service) is { IsRunning: true } ? Services.GetValueOrDefault(service)?.Owner : null;
 
     /// <summary>A service that is not known is a group of its own.</summary>
     public string GetGroup(string service) => Services.GetValueOrDefault(service)?.Group ?? service;

@@ -59,13 +59,18 @@ internal sealed class LastingSteps(SimulationRun run, ObservedHosts observed)
     {
         if (observed[host].IsCut == isCut) return;
         observed[host].IsCut = isCut;
+        ChangeCut(run, host, isCut);
+        run.Witness?.SetReachable(host.NodeIndex, observed.IsWitnessUp && !isCut);
+    }
+
+    /// <summary>Cuts a host off from all others, or ends one such cut.</summary>
+    public static void ChangeCut(SimulationRun run, SimulatedHost host, bool isCut)
+    {
         foreach (var other in run.Hosts.Where(other => other != host))
         {
             run.World.Network.ChangeLinkBlockCount(host.NodeIndex, other.NodeIndex, 0, isCut ? 1 : -1);
             run.World.Network.ChangeLinkBlockCount(other.NodeIndex, host.NodeIndex, 0, isCut ? 1 : -1);
         }
-
-        run.Witness?.SetReachable(host.NodeIndex, observed.IsWitnessUp && !isCut);
     }
 
     private SimulatedHost ChooseHost(Step step, bool prefersVictim)

@@ -1,7 +1,7 @@
 using Membership.Links;
 using Membership.Replication;
 
-namespace Membership.Daemon.Fencing;
+namespace Membership.Daemon.Timeline;
 
 /// <summary>One step in the fencing of a node. The event history and the fencing history are both built from these.</summary>
 /// <param name="Node">The target.</param>
@@ -36,4 +36,7 @@ internal sealed record FencingEvent(NodeId Node, string Code, string Text, strin
 
     /// <summary>The event happened while this daemon was not a member of the primary view.</summary>
     public bool IsLate { get; init; }
+
+    /// <summary>The step is the result of an attempt, of which there is exactly one.</summary>
+    public bool IsResult => DecidedAt is not null && Code is not (Started or Cancelled);
 }

@@ -4,7 +4,7 @@ using Membership.Node;
 using Membership.Replication;
 using Membership.Totem;
 
-namespace Membership.Daemon.History;
+namespace Membership.Daemon.Timeline;
 
 /// <summary>Tracks the members, how and when each one departed, and when this node was outside a primary view. Not thread-safe.</summary>
 /// <remarks>
@@ -22,16 +22,16 @@ internal sealed class MembershipTimeline(NodeId self, CurrentConfiguration curre
     private readonly Dictionary<NodeId, Member> _departed = [];
     private readonly HashSet<NodeId> _departedSinceLastEra = [];
     private readonly Dictionary<NodeId, ulong> _leavingIncarnations = [];
-    private DateTimeOffset? _interruptedAt;
-    private DateTimeOffset _leasePromisedUntil;
+    private Instant? _interruptedAt;
+    private Instant _leasePromisedUntil;
     private bool _hasLostQuorum;
-    private (DateTimeOffset From, DateTimeOffset To, bool HasLostQuorum)? _lastInterruption;
+    private (Instant From, Instant To, bool HasLostQuorum)? _lastInterruption;
 
     /// <summary>How a member departed.</summary>
     /// <param name="IsOrderly">The node announced that it was leaving.</param>
     /// <param name="ServedUntil">The estimated time at which its resources stopped serving, or null if there is no estimate.</param>
     /// <param name="AwaitedRestart">The node left its resources running for its next daemon.</param>
-    internal readonly record struct Departure(bool IsOrderly, DateTimeOffset? ServedUntil, bool AwaitedRestart);
+    internal readonly record struct Departure(bool IsOrderly, Instant? ServedUntil, bool AwaitedRestart);
 
     /// <summary>The observed state of one incarnation of a node.</summary>
     private sealed class Member(ulong incarnation)
@@ -40,16 +40,21 @@ internal sealed class MembershipTimeline(NodeId self, CurrentConfiguration curre
 
         public bool HasAnnouncedLeave { get; set; }
 
-        public string LeaveReason { get; set; } = "";
+        public Operation? Announcement { get; set; }
 
-        public DateTimeOffset? UnreachableSince { get; set; }
+        public Instant? UnreachableSince { get; set; }
 
-        public DateTimeOffset? RestartLeaseEnd { get; set; }
+        public Instant? RestartLeaseEnd { get; set; }
     }
 
     private TimeSpan DetectionDelay => current.Value.Timing.LinkDownTimeout;
 
+    public IEnumerable<NodeId> Members => _members.Keys;
+
     public bool IsMember(NodeId node) => _members.ContainsKey(node);
+
+    /// <summary>Returns true if a view lacks a member that is not known to be leaving.</summary>
+    public bool LosesMember(View view) => !view.IsTransitional && ListGone(view).Exists(pair => !IsLeaving(pair.Key, pair.Value));
 
     /// <summary>Returns a node's departure if it is still absent, or has returned since the previous era. Otherwise returns null.</summary>
     public Departure? FindDeparture(NodeId node) =>
@@ -63,11 +68,11 @@ internal sealed class MembershipTimeline(NodeId self, CurrentConfiguration curre
     public bool HasLeftOrderly(NodeId node) => _departed.GetValueOrDefault(node) is { HasAnnouncedLeave: true };
 
     /// <summary>Returns true if this node had no quorum during an interruption that has just ended.</summary>
-    public bool HasRegainedQuorum(DateTimeOffset now) =>
+    public bool HasRegainedQuorum(Instant now) =>
         _lastInterruption is { HasLostQuorum: true } last && now - last.To < ForcedStopTime;
 
     /// <summary>Returns when the leases expired during an interruption that has just ended, or null if they outlasted it.</summary>
-    public DateTimeOffset? FindLeaseExpiry(DateTimeOffset now)
+    public Instant? FindLeaseExpiry(Instant now)
     {
         if (_lastInterruption is not { } last || now - last.To >= ForcedStopTime) return null;
         var expiry = last.From + ReplicationOptions.LeaseDurationFor(DetectionDelay);
@@ -78,25 +83,25 @@ internal sealed class MembershipTimeline(NodeId self, CurrentConfiguration curre
     /// <summary>Notes that an incarnation is leaving. The notice may come before the view in which it joined has been processed.</summary>
     public void OnLeaveNotice(NodeLogEvent.Peer notice) => _leavingIncarnations[notice.Node] = notice.Incarnation.ShortId;
 
-    public void OnPeerChanged(NodeLogEvent.Peer peer, DateTimeOffset at)
+    public void OnPeerChanged(NodeLogEvent.Peer peer, Instant at)
     {
         if (!_members.TryGetValue(peer.Node, out var member) || member.Incarnation != peer.Incarnation.ShortId) return;
         member.HasAnnouncedLeave |= peer.Reason == PeerChangeReason.Left;
         var isTimeout = peer.Reason is PeerChangeReason.Silent or PeerChangeReason.NotHeardByPeer;
         member.UnreachableSince =
-            peer.State == PeerState.Reachable ? null : member.UnreachableSince ?? (isTimeout ? at - DetectionDelay : at);
+            peer.State == PeerState.Reachable ? null : member.UnreachableSince ?? (isTimeout ? at + -DetectionDelay : at);
     }
 
     /// <summary>Notes that the token, which renews the leases, has stopped circulating at the given time.</summary>
-    public void OnInterrupted(DateTimeOffset since) => _interruptedAt ??= since;
+    public void OnInterrupted(Instant since) => _interruptedAt ??= since;
 
     /// <summary>Notes that promises have extended this node's lease while the token was late.</summary>
-    public void OnLeaseExtended(DateTimeOffset until) => _leasePromisedUntil = until;
+    public void OnLeaseExtended(Instant until) => _leasePromisedUntil = until;
 
-    public void OnQuorumLost(DateTimeOffset at) => (_interruptedAt, _hasLostQuorum) = (_interruptedAt ?? at, true);
+    public void OnQuorumLost(Instant at) => (_interruptedAt, _hasLostQuorum) = (_interruptedAt ?? at, true);
 
     /// <summary>Ends the interruption. Call it before the resources of the era's first state are examined.</summary>
-    public void OnEraBegan(DateTimeOffset at)
+    public void OnEraBegan(Instant at)
     {
         _lastInterruption = (_interruptedAt ?? at, at, _hasLostQuorum);
         (_interruptedAt, _hasLostQuorum) = (null, false);
@@ -106,23 +111,21 @@ internal sealed class MembershipTimeline(NodeId self, CurrentConfiguration curre
     public void ForgetReturnedNodes() => _departedSinceLastEra.Clear();
 
     /// <summary>Notes a member's ordered announcement that it stops or restarts.</summary>
-    public void OnApplied(NodeId sender, Operation operation, DateTimeOffset at)
+    public void OnApplied(NodeId sender, Operation operation, Instant at)
     {
         if (operation is not (Operation.Departure or Operation.RestartAnnounced)) return;
 
         // An operation that was delivered in the transitional view is published after the view that follows it.
         var member = _departedSinceLastEra.Contains(sender) ? _departed[sender] : _members.GetValueOrDefault(sender);
         if (member is null) return;
-        member.HasAnnouncedLeave = true;
-        member.RestartLeaseEnd =
-            operation is Operation.RestartAnnounced { Milliseconds: > 0 } restart ? at.AddMilliseconds(restart.Milliseconds) : null;
-        member.LeaveReason = operation is Operation.Departure
-            ? "its daemon was stopped"
-            : "its daemon was stopped for a restart, and its resources keep running meanwhile";
+        (member.HasAnnouncedLeave, member.Announcement) = (true, operation);
+        member.RestartLeaseEnd = operation is Operation.RestartAnnounced { Milliseconds: > 0 } restart
+            ? at + TimeSpan.FromMilliseconds(restart.Milliseconds)
+            : null;
     }
 
-    /// <summary>Installs a view, and returns entries for the members that left, were lost or joined.</summary>
-    public IReadOnlyList<HistoryEntry> OnView(View view, DateTimeOffset at)
+    /// <summary>Installs a view, and returns the events for the members that left, were lost or joined.</summary>
+    public IReadOnlyList<ClusterEvent> OnView(View view, Instant at)
     {
         if (view.IsTransitional)
         {
@@ -135,11 +138,11 @@ internal sealed class MembershipTimeline(NodeId self, CurrentConfiguration curre
         }
 
         var isFirst = _members.Count == 0;
-        var gone = _members.Where(pair => !view.Members.Contains(new ViewMember(pair.Key, pair.Value.Incarnation))).ToList();
+        var gone = ListGone(view);
         foreach (var (node, member) in gone)
         {
-            member.HasAnnouncedLeave |= _leavingIncarnations.TryGetValue(node, out var leaving) && leaving == member.Incarnation;
-            member.UnreachableSince ??= at - DetectionDelay;
+            member.HasAnnouncedLeave = IsLeaving(node, member);
+            member.UnreachableSince ??= at + -DetectionDelay;
             _members.Remove(node);
             _departed[node] = member;
             _departedSinceLastEra.Add(node);
@@ -152,28 +155,24 @@ internal sealed class MembershipTimeline(NodeId self, CurrentConfiguration curre
         }
 
         List<string> names = [.. view.Members.Select(member => NameOf(member.Node))];
-        List<HistoryEntry> entries =
-        [
-            .. gone.GroupBy(static pair => pair.Value.HasAnnouncedLeave)
-                .Select(group => CreateDepartureEntry(view, [.. group], at) with { Members = names }),
-        ];
-        if (joined.Count == 0) return entries;
-        var text = isFirst
-            ? $"{NameOf(self)} joined the cluster with {NameListFormatter.Join(joined)}"
-            : $"{NameListFormatter.Join(joined)} {(joined.Count == 1 ? "has" : "have")} joined the cluster";
-        return [.. entries, new HistoryEntry(at, "view", text, joined) { Id = $"{view.Id} come", Members = names }];
+        List<ClusterEvent> events =
+            [.. gone.GroupBy(static pair => pair.Value.HasAnnouncedLeave).Select(group => CreateDeparture(view, [.. group], names, at))];
+        if (joined.Count > 0) events.Add(new ClusterEvent.NodesJoined(at, joined, names, isFirst) { Id = $"{view.Id} come" });
+        return events;
     }
 
-    private HistoryEntry CreateDepartureEntry(View view, List<KeyValuePair<NodeId, Member>> gone, DateTimeOffset at)
+    private List<KeyValuePair<NodeId, Member>> ListGone(View view) =>
+        [.. _members.Where(pair => !view.Members.Contains(new ViewMember(pair.Key, pair.Value.Incarnation)))];
+
+    private bool IsLeaving(NodeId node, Member member) =>
+        member.HasAnnouncedLeave || (_leavingIncarnations.TryGetValue(node, out var leaving) && leaving == member.Incarnation);
+
+    private ClusterEvent CreateDeparture(View view, List<KeyValuePair<NodeId, Member>> gone, List<string> members, Instant at)
     {
         List<string> names = [.. gone.Select(pair => NameOf(pair.Key))];
-        var hasLeft = gone[0].Value.HasAnnouncedLeave;
-        var verb = hasLeft ? "left the cluster" : names.Count == 1 ? "is lost" : "are lost";
-        return new HistoryEntry(at, "view", $"{NameListFormatter.Join(names)} {verb}", names)
-        {
-            Id = $"{view.Id} {(hasLeft ? "left" : "lost")}",
-            Reason = gone.Count == 1 ? gone[0].Value.LeaveReason : "",
-        };
+        return gone[0].Value.HasAnnouncedLeave
+            ? new ClusterEvent.NodesLeft(at, names, members, gone is [var only] ? only.Value.Announcement : null) { Id = $"{view.Id} left" }
+            : new ClusterEvent.NodesLost(at, names, members) { Id = $"{view.Id} lost" };
     }
 
     private string NameOf(NodeId node) => current.GetDisplayName(node);

@@ -3,7 +3,7 @@ using Membership.Links;
 using Membership.Quorum;
 using Membership.Requests;
 
-namespace Membership.Daemon.History;
+namespace Membership.Daemon.Timeline;
 
 /// <summary>Determines from one resource state why resources stopped serving. The placement reason explains only the new node.</summary>
 /// <remarks>The cause is taken when service ends. Later, a lost node may be back and a failure cleared.</remarks>
@@ -12,7 +12,7 @@ namespace Membership.Daemon.History;
 /// <param name="membership">The departures of nodes.</param>
 /// <param name="current">The active configuration, used for node names.</param>
 internal sealed class OutageCauseFinder(
-    DateTimeOffset at,
+    Instant at,
     IReadOnlyDictionary<string, TrackedResource> tracked,
     MembershipTimeline membership,
     CurrentConfiguration current)
@@ -50,6 +50,15 @@ internal sealed class OutageCauseFinder(
         }
 
         return cause;
+    }
+
+    /// <param name="what">The action of the keeper.</param>
+    public OutageCause DescribeLeaseExpiry(NodeId node, Instant? since, string what = "stopped")
+    {
+        var (code, why) = membership.HasRegainedQuorum(at)
+            ? (OutageCause.QuorumLost, "that node had no quorum")
+            : (OutageCause.LeaseExpired, "that node's lease expired");
+        return new(code, $"it was {what} on {NameOf(node)} because {why}") { Since = since ?? membership.FindLeaseExpiry(at) };
     }
 
     private OutageCause? FindDeparture(NodeId from) => membership.FindDeparture(from) switch
@@ -117,14 +126,6 @@ internal sealed class OutageCauseFinder(
     /// <summary>If a lease expired during a membership change, the keeper's report follows the new era's first state.</summary>
     private OutageCause? FindExpiredLease(NodeId from) =>
         IsNewEra && membership.FindLeaseExpiry(at) is not null ? DescribeLeaseExpiry(from, null) : null;
-
-    private OutageCause DescribeLeaseExpiry(NodeId node, DateTimeOffset? since)
-    {
-        var (code, why) = membership.HasRegainedQuorum(at)
-            ? (OutageCause.QuorumLost, "that node had no quorum")
-            : (OutageCause.LeaseExpired, "that node's lease expired");
-        return new(code, $"it was stopped on {NameOf(node)} because {why}") { Since = since ?? membership.FindLeaseExpiry(at) };
-    }
 
     private OutageCause DescribeFailure(NodeId node, string reason) =>
         new(OutageCause.Failed, $"it failed on {NameOf(node)}: {reason.TrimEnd('.')}");

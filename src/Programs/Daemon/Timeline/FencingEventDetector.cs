@@ -4,7 +4,7 @@ using Membership.KeeperContract;
 using Membership.Links;
 using Membership.Replication;
 
-namespace Membership.Daemon.Fencing;
+namespace Membership.Daemon.Timeline;
 
 /// <summary>Derives <see cref="FencingEvent"/>s from consecutive resource states. Not thread-safe.</summary>
 /// <remarks>

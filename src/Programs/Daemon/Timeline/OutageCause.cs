@@ -1,6 +1,7 @@
 using Membership.Failover;
+using Membership.Links;
 
-namespace Membership.Daemon.History;
+namespace Membership.Daemon.Timeline;
 
 /// <summary>Why a resource stopped serving on a node.</summary>
 /// <param name="Code">One of the stable codes below or of <see cref="StopCodes"/>, which <c>HistoryEvent.cause</c> reports.</param>
@@ -18,7 +19,7 @@ internal sealed record OutageCause(string Code, string Text)
     public static OutageCause None { get; } = new("", "");
 
     /// <summary>The estimated end of service, if that was earlier than the cluster noticed.</summary>
-    public DateTimeOffset? Since { get; init; }
+    public Instant? Since { get; init; }
 
     /// <summary>The code of a status reason that says the same, so that an entry need not say it twice.</summary>
     public string? SameAsReasonCode { get; init; }

@@ -1,6 +1,7 @@
 using Membership.Failover;
+using Membership.Links;
 
-namespace Membership.Daemon.History;
+namespace Membership.Daemon.Timeline;
 
 /// <summary>A period in which a resource does not run. It lasts across failed starts on any number of nodes.</summary>
 internal sealed class Outage
@@ -12,7 +13,7 @@ internal sealed class Outage
     public string? From { get; init; }
 
     /// <summary>When service ended, or null if that is not known.</summary>
-    public DateTimeOffset? Since { get; set; }
+    public Instant? Since { get; set; }
 
     public OutageCause Cause { get; set; } = OutageCause.None;
 
@@ -21,12 +22,18 @@ internal sealed class Outage
 
     public int FailedStartCount { get; set; }
 
-    /// <summary>The resource has failed on every node. The periodic retries get no entries, or they would displace the history.</summary>
+    /// <summary>The resource has failed on every node. The periodic retries are no events, or they would displace the history.</summary>
     public bool IsRetrying { get; set; }
 
-    /// <summary>The entry for the current retry. It is recorded only if that retry succeeds.</summary>
-    public HistoryEntry? PendingStart { get; set; }
+    /// <summary>The start of the current retry. It is an event only if that retry succeeds.</summary>
+    public ClusterEvent.ServiceChanged? PendingStart { get; set; }
 
-    /// <summary>Returns the length up to a time in milliseconds, or 0 if the beginning is not known.</summary>
-    public long GetLengthMs(DateTimeOffset until) => Since is { } since ? Math.Max(1, (long)(until - since).TotalMilliseconds) : 0;
+    /// <summary>The run has been frozen or silenced, and continues.</summary>
+    public bool WasSuspended { get; set; }
+
+    /// <summary>For a part of the outage, the resource was not meant to run.</summary>
+    public bool WasUnwanted { get; set; }
+
+    /// <summary>The member of the resource's group whose failure has caused the outage, which may be the resource itself.</summary>
+    public string? FailedService { get; set; }
 }

@@ -2,9 +2,9 @@ using System.Globalization;
 using Membership.Failover;
 using Membership.Links;
 
-namespace Membership.Daemon.History;
+namespace Membership.Daemon.Timeline;
 
-/// <summary>The part of a resource's status whose change is worth a history entry.</summary>
+/// <summary>The part of a resource's status whose change is an event.</summary>
 /// <param name="State">The resource's state.</param>
 /// <param name="Owner">The node on which it starts, runs or stops.</param>
 /// <param name="IsTransition">The state is expected to end by itself.</param>
@@ -18,7 +18,9 @@ internal readonly record struct ResourceSituation(ResourceState State, NodeId? O
         resource.State == ResourceState.Running ? resource.StartNumber : 0, resource.State == ResourceState.Blocked ? resource.Code : "");
 
     /// <summary>The value of <c>HistoryEvent.state</c>.</summary>
-    public string StateCode => State.ToString().ToLowerInvariant();
+    public string StateCode => FormatState(State);
+
+    public static string FormatState(ResourceState state) => state.ToString().ToLowerInvariant();
 
     /// <summary>Returns the event id. Readers take the state from its last word, so its form is the same in every release.</summary>
     public string GetId(ResourceStatus resource)
@@ -26,20 +28,4 @@ internal readonly record struct ResourceSituation(ResourceState State, NodeId? O
         var state = IsTransition && State == ResourceState.Blocked ? $"{Wait} waiting" : State.ToString();
         return string.Create(CultureInfo.InvariantCulture, $"{resource.Spec.Name} {resource.StartNumber:x} {state}");
     }
-
-    /// <param name="name">The resource name.</param>
-    /// <param name="owner">The name of <see cref="Owner"/>.</param>
-    /// <param name="from">The name of the node on which the resource ran before, if known.</param>
-    public string Describe(string name, string? owner, string? from) => State switch
-    {
-        ResourceState.Running => $"{name} is running on {owner}{(from is not null && from != owner ? $", moved from {from}" : "")}",
-        ResourceState.Starting => $"{name} is starting on {owner}",
-        ResourceState.Stopping => IsTransition ? $"{name} is stopping on {owner}" : $"{name} does not stop on {owner}",
-        ResourceState.Blocked when IsTransition => $"{name} is waiting to start",
-        ResourceState.Blocked when Wait == ReasonCodes.LostGrant => $"{name} cannot fail over, because it may still be running",
-        ResourceState.Backup => $"{name} is the backup of a router outside the cluster",
-        ResourceState.Stopped => $"{name} is stopped",
-        ResourceState.Unknown => $"the state of {name} is unknown",
-        _ => $"{name} is not running on any node",
-    };
 }
