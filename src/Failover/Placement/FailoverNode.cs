@@ -36,6 +36,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
     private readonly Reminders _reminders = new();
     private readonly RetrySchedule _retries = new();
     private readonly List<AppliedOperation> _applied = [];   // since the last state was published
+    private ulong _previousEra;
     private Instant _nextRetry = Instant.Never;   // only the first member of a live view retries
     private IReadOnlyList<ResourceSpec> _file;
     private ulong _digest;   // of the file at the active protocol version
@@ -485,6 +486,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
     void IReplicatedTable.BeginView(LogPosition position, IReadOnlyList<TableMember> members, bool earlierLeasesExpired)
     {
         ReportingMember[] reports = [.. members.OrderBy(static member => member.Node).Select(member => ReadReport(member, members))];
+        _previousEra = reports.Max(static member => member.Report.Memory.ViewEra);
         _rideThrough.BeforeView(position.Era, reports);
         Table.BeginView(position, reports, earlierLeasesExpired, _context.ProtocolVersion);
         MoveTo(position);
@@ -610,6 +612,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
         State = Table.Describe(_context.IsLive, _waitClock.At(now)) with
         {
             Position = _context.Position,
+            PreviousEra = _previousEra,
             Self = _context.Self,
             LocalResources = [.. _keeper.Entries.Keys],
             Applied = [.. _applied],

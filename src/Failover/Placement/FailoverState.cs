@@ -178,6 +178,9 @@ public sealed record FailoverState(
     /// <summary>The members of the last primary view, in ascending order.</summary>
     public IReadOnlyList<NodeId> Members { get; init; } = [];
 
+    /// <summary>The era of the latest earlier primary view that any member remembers.</summary>
+    public ulong PreviousEra { get; init; }
+
     /// <summary>The absences that block something, in ascending node order. An operator can confirm that such a node is down.</summary>
     public IReadOnlyList<Absence> Awaited { get; init; } = [];
 

@@ -25,7 +25,7 @@ internal sealed class MembershipTimeline(NodeId self, CurrentConfiguration curre
     private Instant? _interruptedAt;
     private Instant _leasePromisedUntil;
     private bool _hasLostQuorum;
-    private (Instant From, Instant To, bool HasLostQuorum)? _lastInterruption;
+    private (Instant? From, Instant To, bool HasLostQuorum)? _lastInterruption;
 
     /// <summary>How a member departed.</summary>
     /// <param name="IsOrderly">The node announced that it was leaving.</param>
@@ -103,7 +103,8 @@ internal sealed class MembershipTimeline(NodeId self, CurrentConfiguration curre
     /// <summary>Ends the interruption. Call it before the resources of the era's first state are examined.</summary>
     public void OnEraBegan(Instant at)
     {
-        _lastInterruption = (_interruptedAt ?? at, at, _hasLostQuorum);
+        // The first era ends a time without a daemon, whose beginning is not known.
+        _lastInterruption = (_lastInterruption is null ? null : _interruptedAt ?? at, at, _hasLostQuorum);
         (_interruptedAt, _hasLostQuorum) = (null, false);
     }
 

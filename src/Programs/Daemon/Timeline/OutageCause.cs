@@ -21,6 +21,9 @@ internal sealed record OutageCause(string Code, string Text)
     /// <summary>The estimated end of service, if that was earlier than the cluster noticed.</summary>
     public Instant? Since { get; init; }
 
+    /// <summary>Service ended at an unknown time, while this node could not observe it.</summary>
+    public bool IsUndated { get; init; }
+
     /// <summary>The code of a status reason that says the same, so that an entry need not say it twice.</summary>
     public string? SameAsReasonCode { get; init; }
 

@@ -58,12 +58,21 @@ internal sealed class OutageCauseFinder(
         var (code, why) = membership.HasRegainedQuorum(at)
             ? (OutageCause.QuorumLost, "that node had no quorum")
             : (OutageCause.LeaseExpired, "that node's lease expired");
-        return new(code, $"it was {what} on {NameOf(node)} because {why}") { Since = since ?? membership.FindLeaseExpiry(at) };
+        since ??= membership.FindLeaseExpiry(at);
+        return new(code, $"it was {what} on {NameOf(node)} because {why}")
+        {
+            Since = since,
+            IsUndated = since is null && membership.HasRegainedQuorum(at),
+        };
     }
 
     private OutageCause? FindDeparture(NodeId from) => membership.FindDeparture(from) switch
     {
-        { IsOrderly: false } lost => new(OutageCause.NodeLost, $"{NameOf(from)} is lost") { Since = lost.ServedUntil },
+        { IsOrderly: false } lost => new(OutageCause.NodeLost, $"{NameOf(from)} is lost")
+        {
+            Since = lost.ServedUntil,
+            IsUndated = membership.FindLeaseExpiry(at) < lost.ServedUntil,
+        },
         { AwaitedRestart: true } left when left.ServedUntil < at =>
             new(OutageCause.NodeLeft, $"the daemon on {NameOf(from)} was stopped and did not return in time") { Since = left.ServedUntil },
         not null => new(OutageCause.NodeLeft, $"{NameOf(from)} left the cluster"),

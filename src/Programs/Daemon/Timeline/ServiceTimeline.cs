@@ -104,7 +104,7 @@ internal sealed class ServiceTimeline(CurrentConfiguration current, MembershipTi
                     {
                         Interrupted = served,
                         From = NameOf(owner),
-                        Since = since > tracked.ServingSince ? since : tracked.ServingSince,
+                        Since = tracked.LimitBeginning(since),
                         Cause = causes.DescribeLeaseExpiry(owner, since, "suspended"),
                     });
                 }
@@ -132,9 +132,14 @@ internal sealed class ServiceTimeline(CurrentConfiguration current, MembershipTi
         var tracked = _resources[resource.Spec.Name];
         if (HoldBack(tracked, resource, state, at)) return;
         var isLate = WasDecidedElsewhere(tracked, resource, state, at);
-        var hasEndedUnseen = resource.StartNumber != tracked.Previous.StartNumber
-            || (tracked.Serving is not null && resource.State is ResourceState.Stopped or ResourceState.Failed);
-        if (isLate && hasEndedUnseen)
+        var hasChangedUnseen = resource.StartNumber != tracked.Previous.StartNumber || resource.State switch
+        {
+            ResourceState.Running => tracked.Outage is not null,
+            ResourceState.Unknown => false,
+            ResourceState.Stopped or ResourceState.Failed => tracked.Serving is not null,
+            _ => tracked.Serving is not null && state.PreviousEra > _era,
+        };
+        if (isLate && hasChangedUnseen)
             (tracked.Serving, tracked.Outage) = (null, new Outage { From = NameOf(tracked.Serving?.Owner) ?? tracked.Outage?.From });
         else if (resource.State != ResourceState.Running) UpdateOutage(tracked, resource, causes, at);
 
@@ -178,12 +183,7 @@ internal sealed class ServiceTimeline(CurrentConfiguration current, MembershipTi
         var wasTroubled = resource.StartNumber == tracked.Previous.StartNumber && tracked.Previous.Code is ReasonCodes.ExternalRestart
             or ReasonCodes.FailedAndStopping or ReasonCodes.ForeignMaster or ReasonCodes.HeldCheckFails or ReasonCodes.HeldNotRunning
             or ReasonCodes.StatusUnknown;
-
-        // The owner of a run that has outlasted its absence may have to resume it first.
-        var mayBeSuspended =
-            tracked.Outage is { WasSuspended: false, Interrupted: { } before } && before.StartNumber == resource.StartNumber;
-        if ((wasTroubled || mayBeSuspended) && (unconfirmed is not null || state.Position.Era != _era))
-            tracked.Unconfirmed = (resource, unconfirmed?.At ?? at);
+        if (wasTroubled && (unconfirmed is not null || state.Position.Era != _era)) tracked.Unconfirmed = (resource, unconfirmed?.At ?? at);
         return tracked.Unconfirmed is not null;
     }
 
@@ -195,8 +195,11 @@ internal sealed class ServiceTimeline(CurrentConfiguration current, MembershipTi
         // The upper half of a start number is the era of the start.
         var startEra = resource.StartNumber >> 32;
         if (startEra > (_era ?? 0) && startEra < state.Position.Era) return true;
+        var (before, situation) = (tracked.Previous, ResourceSituation.Of(resource));
+        if (state.PreviousEra > _era && (resource.StartNumber, situation) != (before.StartNumber, ResourceSituation.Of(before)))
+            return true;
         if (_era is not null && !membership.HasRegainedQuorum(at)) return false;
-        return !ResourceSituation.Of(resource).IsTransition || CountFailures(resource) > CountFailures(tracked.Previous);
+        return !situation.IsTransition || CountFailures(resource) > CountFailures(before);
     }
 
     /// <summary>Begins an outage if the resource was serving, or brings the cause of the current one up to date.</summary>
@@ -220,10 +223,11 @@ internal sealed class ServiceTimeline(CurrentConfiguration current, MembershipTi
         var outage = tracked.Outage ??= new Outage();
         if (outage.Interrupted is not { } interrupted) return;
         outage.Cause = causes.Refine(outage.Cause, interrupted);
+        if (outage.Cause.IsUndated) outage.Since = null;
         var failingSince = tracked.Failing?.StartNumber == interrupted.StartNumber ? tracked.Failing?.Since : null;
         foreach (var since in (ReadOnlySpan<Instant?>)[outage.Cause.Since, failingSince])
         {
-            if (since < outage.Since) outage.Since = since > tracked.ServingSince ? since : tracked.ServingSince;
+            if (since < outage.Since) outage.Since = tracked.LimitBeginning(since);
         }
     }
 
@@ -255,18 +259,20 @@ internal sealed class ServiceTimeline(CurrentConfiguration current, MembershipTi
     private void EndOutage(TrackedResource tracked, ResourceStatus resource, Instant at, bool isLate, List<ClusterEvent> events)
     {
         var (situation, outage) = (ResourceSituation.Of(resource), tracked.Outage);
+
+        // A node that returns within the grace has never stopped the resource. If it has suspended it, it reports that next.
+        var hasKeptRunning = outage is { WasSuspended: false, Interrupted: { } before }
+            && outage.Cause.Code is not (OutageCause.Failed or OutageCause.External)
+            && (before.Owner, before.StartNumber) == (resource.Owner, resource.StartNumber) && resource.Code != ReasonCodes.Unmanaged;
         if (situation != tracked.Recorded)
         {
-            // A node that returns before its lease expires has never stopped the resource.
-            var hasKeptRunning = outage is { WasSuspended: false, Interrupted: { } before }
-                && outage.Cause.Code is not (OutageCause.Failed or OutageCause.External)
-                && (before.Owner, before.StartNumber) == (resource.Owner, resource.StartNumber) && resource.Code != ReasonCodes.Unmanaged;
             if (outage is null || hasKeptRunning) outage = new Outage { From = NameOf(tracked.Serving?.Owner) };
             if (outage.PendingStart is { } start) events.Add(start);
             events.Add(CreateChange(resource, outage, at) with { IsLate = isLate });
         }
 
-        if (tracked.Serving is null) (tracked.ServingSince, tracked.Failing) = (at, null);
+        if (tracked.Serving is null && !hasKeptRunning)
+            (tracked.ServingSince, tracked.Failing) = (isLate || outage?.Since is null ? null : at, null);
         (tracked.Recorded, tracked.Serving, tracked.Outage) = (situation, resource, null);
     }
 

@@ -15,7 +15,7 @@ internal sealed record EarlierSituation(string Id, string? State, Instant? DownS
 /// <summary>Facts from earlier daemon runs, with which a timeline continues their outages and does not repeat their events.</summary>
 internal sealed class TimelineMemory
 {
-    /// <summary>After a longer gap, a resource that is still down may have run in between, so its downtime is unknown.</summary>
+    /// <summary>After a longer gap, a resource that is still failed may have run in between, so its downtime is unknown.</summary>
     private static readonly TimeSpan BridgedGapMax = TimeSpan.FromMinutes(1);
 
     public Instant LastEventAt { get; set; }
@@ -27,7 +27,7 @@ internal sealed class TimelineMemory
     /// <summary>The nodes that were found or confirmed to be down, and have not been members since.</summary>
     public HashSet<string> DownNodes { get; } = [];
 
-    /// <summary>Starts tracking a resource. An already recorded state is no second event, and an open outage is continued.</summary>
+    /// <summary>Starts tracking a resource. If its state is still the recorded one, that is no event, and its outage continues.</summary>
     public TrackedResource Resume(ResourceStatus resource, Instant at)
     {
         var tracked = new TrackedResource(resource, at);
@@ -36,8 +36,9 @@ internal sealed class TimelineMemory
 
         // Each retry of a failed resource has a new start number, and thus a new id.
         var isStillFailed = isRecent && resource.State == ResourceState.Failed && last.State == situation.StateCode;
-        if (last.Id == situation.GetId(resource) || isStillFailed) tracked.Recorded = situation;
-        if (last.DownSince is not null && resource.State != ResourceState.Running && (isRecent || tracked.Recorded is not null))
+        if (last.Id != situation.GetId(resource) && !isStillFailed) return tracked;
+        tracked.Recorded = situation;
+        if (last.DownSince is not null)
         {
             tracked.Outage = new Outage
             {

@@ -16,8 +16,8 @@ internal sealed class TrackedResource(ResourceStatus status, Instant at)
     /// <summary>The latest status in which the resource was running, unless it has stopped since. An unknown state leaves it set.</summary>
     public ResourceStatus? Serving { get; set; }
 
-    /// <summary>When the current start was first seen running.</summary>
-    public Instant ServingSince { get; set; }
+    /// <summary>When the last outage ended; null if this daemon did not see that.</summary>
+    public Instant? ServingSince { get; set; }
 
     /// <summary>A running status that is no event yet, because its owner may still contradict it, and when it was first seen.</summary>
     public (ResourceStatus Status, Instant At)? Unconfirmed { get; set; }
@@ -30,4 +30,7 @@ internal sealed class TrackedResource(ResourceStatus status, Instant at)
 
     /// <summary>The situation that the last event describes. A status with the same situation is no event.</summary>
     public ResourceSituation? Recorded { get; set; }
+
+    /// <summary>Keeps the estimated beginning of an outage from reaching back into the previous one.</summary>
+    public Instant? LimitBeginning(Instant? estimate) => estimate < ServingSince ? ServingSince : estimate;
 }

@@ -178,8 +178,9 @@ public sealed class HistoryQueryTests
     private static RecordingCluster RunCrashLoop()
     {
         var lab = new RecordingCluster("web-ip prefer=1; web with=web-ip; mail prefer=3");
+        lab.RunUntil(700);   // a new follower does not move its group
         lab.Cluster.ActOnResource("mail", ResourceAction.Move, 2);
-        for (var second = 3; second < 30; second += 3)
+        for (var second = 703; second < 730; second += 3)
         {
             if (lab.Cluster.StatusOf("web") is { State: ResourceState.Running, Owner: { } owner }) lab[owner.Value].CrashOnce("web");
             lab.Cluster.Settle();

@@ -45,7 +45,7 @@ internal sealed class OutageOracle(string service)
         {
             if (from < previousEnd - (Second / 1000)) Fail("overlaps the previous one", from, to);
             if (Find(from + Detection, to - Detection).Contains(Truth.Serves)) Fail("includes a time in which it served", from, to);
-            if (Find(from - Detection, from).All(static each => each == Truth.Down)) Fail("had begun earlier", from, to);
+            if (Find(from - Detection, from + (Second / 2)).All(static each => each == Truth.Down)) Fail("had begun earlier", from, to);
             if (Find(to - Detection, to + (Second / 2)).All(static each => each == Truth.Down)) Fail("had not ended", from, to);
             previousEnd = to;
         }

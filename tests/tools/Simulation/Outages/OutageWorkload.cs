@@ -55,6 +55,7 @@ internal sealed class OutageWorkload(SimulationRun run) : Workload(run)
         var file = ConfigurationReader.Read("/m.yaml", text, "n1");
         var configuration = new CurrentConfiguration(file.Configuration ?? throw new InvalidDataException(string.Join('\n', file.Errors)));
         _histories.AddRange(Hosts.Select(host => new SimulatedHistory(World, host, configuration)));
+        World.ResourcesChanged += (_, _) => Observe();   // a run may be shorter than the interval of the samples
         Sample();
     }
 
@@ -169,10 +170,12 @@ internal sealed class OutageWorkload(SimulationRun run) : Workload(run)
 
     private void Sample()
     {
-        foreach (var oracle in _oracles) oracle.Observe(World.Now, FindTruth(oracle.Service));
+        Observe();
         foreach (var history in _histories) history.Flush();
         World.ScheduleAt(World.Now + SampleInterval, Sample);
     }
+
+    private void Observe() => _oracles.ForEach(oracle => oracle.Observe(World.Now, FindTruth(oracle.Service)));
 
     private Truth FindTruth(string name)
     {

@@ -35,7 +35,7 @@ internal sealed class SimulatedHistory
 
     public List<HistoryEntry> Entries { get; } = [];
 
-    /// <summary>The times at which the daemon was not running, was ending, or had no quorum.</summary>
+    /// <summary>The times at which the daemon was not running, was paused or ending, or had no quorum.</summary>
     public List<long> BlindAt { get; } = [];
 
     public static long ToNanoseconds(DateTimeOffset time) => Clock.ToInstant(time).Nanoseconds;
@@ -43,7 +43,7 @@ internal sealed class SimulatedHistory
     /// <summary>Stores the events that are complete.</summary>
     public void Flush()
     {
-        if (Host.IsLeaving || Host.Node is not { Quorum.IsQuorate: true }) BlindAt.Add(_world.Now);
+        if (Host.IsLeaving || Host.BusyUntil > _world.Now || Host.Node is not { Quorum.IsQuorate: true }) BlindAt.Add(_world.Now);
         if (_backlog is null || !Host.IsRunning) return;
         _backlog.Advance(new Instant(_world.Now));
         foreach (var entry in _backlog.Timeline.TakeEvents().Select(each => _builder.Create(each, Clock)).OfType<HistoryEntry>())
