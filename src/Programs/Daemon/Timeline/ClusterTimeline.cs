@@ -155,7 +155,7 @@ internal sealed class ClusterTimeline
         switch (fact)
         {
             case NodeLogEvent.Peer peer: _membership.OnPeerChanged(peer, at); break;
-            case NodeLogEvent.Ring { Event: TotemLogEvent.Gathering gather }: _membership.OnInterrupted(at + -gather.SinceToken); break;
+            case NodeLogEvent.Ring { Event: TotemLogEvent.Gathering gathering }: _membership.OnInterrupted(gathering, at); break;
             case NodeLogEvent.LeaseExtended lease: _membership.OnLeaseExtended(at + lease.Remaining); break;
             case NodeLogEvent.Disturbance ended: _withoutPicture.Add(new ClusterEvent.Disturbed(at, ended)); break;
             case NodeLogEvent.Link { State: not LinkState.OneWay } link:

@@ -25,6 +25,7 @@ internal sealed class MembershipTimeline(NodeId self, CurrentConfiguration curre
     private Instant? _interruptedAt;
     private Instant _leasePromisedUntil;
     private bool _hasLostQuorum;
+    private bool _isInterruptionUndated = true;   // the first era ends a time without a daemon
     private (Instant? From, Instant To, bool HasLostQuorum)? _lastInterruption;
 
     /// <summary>How a member departed.</summary>
@@ -80,6 +81,11 @@ internal sealed class MembershipTimeline(NodeId self, CurrentConfiguration curre
         return expiry < last.To ? expiry : null;
     }
 
+    /// <summary>Returns true if an interruption has just ended in which this node could not observe the cluster at that time.</summary>
+    /// <param name="time">Null stands for the end of the interruption.</param>
+    public bool WasBlindAt(Instant? time, Instant now) => _lastInterruption is { } last && now - last.To < ForcedStopTime
+        && (last.From is null || FindLeaseExpiry(now) < (time ?? last.To));
+
     /// <summary>Notes that an incarnation is leaving. The notice may come before the view in which it joined has been processed.</summary>
     public void OnLeaveNotice(NodeLogEvent.Peer notice) => _leavingIncarnations[notice.Node] = notice.Incarnation.ShortId;
 
@@ -92,8 +98,13 @@ internal sealed class MembershipTimeline(NodeId self, CurrentConfiguration curre
             peer.State == PeerState.Reachable ? null : member.UnreachableSince ?? (isTimeout ? at + -DetectionDelay : at);
     }
 
-    /// <summary>Notes that the token, which renews the leases, has stopped circulating at the given time.</summary>
-    public void OnInterrupted(Instant since) => _interruptedAt ??= since;
+    /// <summary>Notes that the token, which renews the leases, has stopped circulating. A node that is alone has no token.</summary>
+    public void OnInterrupted(TotemLogEvent.Gathering gathering, Instant at)
+    {
+        if (_interruptedAt is not null) return;
+        _interruptedAt = _members.Count > 1 ? at + -gathering.SinceToken : at;
+        _isInterruptionUndated |= _members.Count == 1 && gathering.Reason == GatherReason.OwnStall;
+    }
 
     /// <summary>Notes that promises have extended this node's lease while the token was late.</summary>
     public void OnLeaseExtended(Instant until) => _leasePromisedUntil = until;
@@ -103,9 +114,8 @@ internal sealed class MembershipTimeline(NodeId self, CurrentConfiguration curre
     /// <summary>Ends the interruption. Call it before the resources of the era's first state are examined.</summary>
     public void OnEraBegan(Instant at)
     {
-        // The first era ends a time without a daemon, whose beginning is not known.
-        _lastInterruption = (_lastInterruption is null ? null : _interruptedAt ?? at, at, _hasLostQuorum);
-        (_interruptedAt, _hasLostQuorum) = (null, false);
+        _lastInterruption = (_isInterruptionUndated ? null : _interruptedAt ?? at, at, _hasLostQuorum);
+        (_interruptedAt, _hasLostQuorum, _isInterruptionUndated) = (null, false, false);
     }
 
     /// <summary>Forgets the departures of nodes that have returned. Call it after the resources of the era's first state.</summary>

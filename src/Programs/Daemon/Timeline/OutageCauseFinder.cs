@@ -35,7 +35,8 @@ internal sealed class OutageCauseFinder(
         var isStillHeld = (resource.Owner, resource.StartNumber) == (from, served.StartNumber);
         var cause = isStillHeld ? null : FindDeparture(from) ?? FindExpiredLease(from);
         cause ??= FindTrouble(resource, from) ?? AddLostCarrier(FindDecision(resource, served), resource, from);
-        return Refine(cause ?? OutageCause.None, served);
+        cause = Refine(cause ?? OutageCause.None, served);
+        return IsNewEra && membership.WasBlindAt(cause.Since, at) ? cause with { IsUndated = true } : cause;
     }
 
     /// <summary>Replaces a cause with the keeper's own report, if this state has one.</summary>
@@ -62,17 +63,13 @@ internal sealed class OutageCauseFinder(
         return new(code, $"it was {what} on {NameOf(node)} because {why}")
         {
             Since = since,
-            IsUndated = since is null && membership.HasRegainedQuorum(at),
+            IsUndated = since is null && membership.WasBlindAt(null, at),
         };
     }
 
     private OutageCause? FindDeparture(NodeId from) => membership.FindDeparture(from) switch
     {
-        { IsOrderly: false } lost => new(OutageCause.NodeLost, $"{NameOf(from)} is lost")
-        {
-            Since = lost.ServedUntil,
-            IsUndated = membership.FindLeaseExpiry(at) < lost.ServedUntil,
-        },
+        { IsOrderly: false } lost => new(OutageCause.NodeLost, $"{NameOf(from)} is lost") { Since = lost.ServedUntil },
         { AwaitedRestart: true } left when left.ServedUntil < at =>
             new(OutageCause.NodeLeft, $"the daemon on {NameOf(from)} was stopped and did not return in time") { Since = left.ServedUntil },
         not null => new(OutageCause.NodeLeft, $"{NameOf(from)} left the cluster"),

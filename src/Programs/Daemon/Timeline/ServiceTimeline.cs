@@ -143,6 +143,10 @@ internal sealed class ServiceTimeline(CurrentConfiguration current, MembershipTi
             (tracked.Serving, tracked.Outage) = (null, new Outage { From = NameOf(tracked.Serving?.Owner) ?? tracked.Outage?.From });
         else if (resource.State != ResourceState.Running) UpdateOutage(tracked, resource, causes, at);
 
+        // A start that has completed during an interruption ends the outage at an unknown time.
+        if ((tracked.Previous.State, resource.State) is (ResourceState.Starting, ResourceState.Running) && state.Position.Era != _era
+            && membership.WasBlindAt(null, at))
+            tracked.Outage?.Since = null;
         if (!isLate) AddFailures(tracked, resource, at, events);
         var situation = ResourceSituation.Of(resource);
         if (resource.State == ResourceState.Running) EndOutage(tracked, resource, at, isLate, events);

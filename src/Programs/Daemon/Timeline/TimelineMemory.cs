@@ -35,7 +35,8 @@ internal sealed class TimelineMemory
         var (situation, isRecent) = (ResourceSituation.Of(resource), at - LastEventAt <= BridgedGapMax);
 
         // Each retry of a failed resource has a new start number, and thus a new id.
-        var isStillFailed = isRecent && resource.State == ResourceState.Failed && last.State == situation.StateCode;
+        var isStillFailed = isRecent && last.State == ResourceSituation.FormatState(ResourceState.Failed)
+            && resource is { State: not ResourceState.Running, Failures.Count: > 0 };
         if (last.Id != situation.GetId(resource) && !isStillFailed) return tracked;
         tracked.Recorded = situation;
         if (last.DownSince is not null)

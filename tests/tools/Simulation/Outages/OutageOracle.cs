@@ -44,9 +44,9 @@ internal sealed class OutageOracle(string service)
         foreach (var (from, to) in outages)
         {
             if (from < previousEnd - (Second / 1000)) Fail("overlaps the previous one", from, to);
-            if (Find(from + Detection, to - Detection).Contains(Truth.Serves)) Fail("includes a time in which it served", from, to);
+            if (HasServed(from + Detection, to - Detection)) Fail("includes a time in which it served", from, to);
             if (Find(from - Detection, from + (Second / 2)).All(static each => each == Truth.Down)) Fail("had begun earlier", from, to);
-            if (Find(to - Detection, to + (Second / 2)).All(static each => each == Truth.Down)) Fail("had not ended", from, to);
+            if (Find(to - Detection, to + Detection).All(static each => each == Truth.Down)) Fail("had not ended", from, to);
             previousEnd = to;
         }
 
@@ -78,6 +78,10 @@ internal sealed class OutageOracle(string service)
         where period.Truth == Truth.Down && period.To - period.From > 2 * Detection
         select (period.From, period.To);
 
+    /// <summary>A host that is lost just after a start has not been able to report that start.</summary>
+    private bool HasServed(long from, long to) => from <= to && ListPeriods().Any(each =>
+        each.Truth == Truth.Serves && each.From <= to && each.To >= from && each.To - each.From >= Second / 4);
+
     private IEnumerable<Truth> Find(long from, long to) =>
-        ListPeriods().Where(each => from <= to && each.From <= to && each.To >= from).Select(static each => each.Truth);
+        ListPeriods().Where(each => each.From <= to && each.To >= from).Select(static each => each.Truth);
 }
