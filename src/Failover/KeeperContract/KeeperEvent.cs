@@ -296,7 +296,8 @@ public sealed record RunStatus(
 
     /// <summary>Returns the event that reports the end of the run.</summary>
     public KeeperEvent.Stopped ToStopped() =>
-        new(Name, StartNumber, Reason, State is RunState.Failed, LeaseEnded) { InDoubt = InDoubt, Failure = Failure, FailingMs = FailingMs };
+        new(Name, StartNumber, Reason, State is RunState.Failed, LeaseEnded)
+        { InDoubt = InDoubt, Failure = Failure, FailingMs = FailingMs };
 }
 
 /// <summary>The lifecycle state of a run.</summary>

@@ -68,14 +68,16 @@ internal sealed class MembershipTimeline(NodeId self, CurrentConfiguration curre
     /// <summary>Returns true if the node's last departure was announced, whether or not it has returned.</summary>
     public bool HasLeftOrderly(NodeId node) => _departed.GetValueOrDefault(node) is { HasAnnouncedLeave: true };
 
+    /// <summary>Returns true while a keeper may still report what happened during the last interruption.</summary>
+    public bool HasEraJustBegun(Instant now) => now - _lastInterruption?.To < ForcedStopTime;
+
     /// <summary>Returns true if this node had no quorum during an interruption that has just ended.</summary>
-    public bool HasRegainedQuorum(Instant now) =>
-        _lastInterruption is { HasLostQuorum: true } last && now - last.To < ForcedStopTime;
+    public bool HasRegainedQuorum(Instant now) => HasEraJustBegun(now) && _lastInterruption is { HasLostQuorum: true };
 
     /// <summary>Returns when the leases expired during an interruption that has just ended, or null if they outlasted it.</summary>
     public Instant? FindLeaseExpiry(Instant now)
     {
-        if (_lastInterruption is not { } last || now - last.To >= ForcedStopTime) return null;
+        if (_lastInterruption is not { } last || !HasEraJustBegun(now)) return null;
         var expiry = last.From + ReplicationOptions.LeaseDurationFor(DetectionDelay);
         if (_leasePromisedUntil > expiry) expiry = _leasePromisedUntil;
         return expiry < last.To ? expiry : null;
@@ -83,7 +85,7 @@ internal sealed class MembershipTimeline(NodeId self, CurrentConfiguration curre
 
     /// <summary>Returns true if an interruption has just ended in which this node could not observe the cluster at that time.</summary>
     /// <param name="time">Null stands for the end of the interruption.</param>
-    public bool WasBlindAt(Instant? time, Instant now) => _lastInterruption is { } last && now - last.To < ForcedStopTime
+    public bool WasBlindAt(Instant? time, Instant now) => _lastInterruption is { } last && HasEraJustBegun(now)
         && (last.From is null || FindLeaseExpiry(now) < (time ?? last.To));
 
     /// <summary>Notes that an incarnation is leaving. The notice may come before the view in which it joined has been processed.</summary>

@@ -63,7 +63,7 @@ internal sealed class OutageCauseFinder(
         return new(code, $"it was {what} on {NameOf(node)} because {why}")
         {
             Since = since,
-            IsUndated = since is null && membership.WasBlindAt(null, at),
+            IsUndated = since is null && membership.HasEraJustBegun(at),
         };
     }
 

@@ -14,6 +14,7 @@ public sealed class OutageTests(ITestOutputHelper output)
     [InlineData(237761593435601)]   // it runs between two daemons of the node
     [InlineData(212181684317578)]   // the only member is paused
     [InlineData(85250221239762)]    // a start completes during a pause, and the service is then frozen
+    [InlineData(181404373209096)]   // the owner returns, and only then reports that its grace has passed
     public void Node_does_not_date_what_it_could_not_observe(ulong seed) =>
         Assert.Null(SimulationRun.Execute(Plan.FromSeed(seed, ["outages"])).Violation);
 

@@ -182,7 +182,7 @@ internal sealed class OutageWorkload(SimulationRun run) : Workload(run)
         if (_restartEnds.Values.Any(end => end > World.Now)) return Truth.Unobservable;
         var answering = Hosts.Where(host => host.Keeper.Answers(name)).ToList();
         return answering.Count == 0 ? Truth.Down
-            : answering.Exists(host => !_cut.Contains(host) && host.HoldsResource(name)) ? Truth.Serves
+            : answering.Exists(host => host.IsRunning && !_cut.Contains(host) && host.HoldsResource(name)) ? Truth.Serves
             : Truth.Unobservable;
     }
 }
