@@ -42,7 +42,7 @@ public sealed class MembershipClient : IMembershipClient, IAsyncDisposable, IDis
 
     private MembershipClient(MembershipClientOptions options, Func<Random> random, DaemonSelector daemons)
     {
-        var calls = daemons.Calls;
+        var calls = options.AsksToWithhold ? AddHeader(daemons.Calls, WithholdHeader.Name, "1") : daemons.Calls;
         _daemons = daemons;
         _options = options;
         _random = random;
@@ -429,11 +429,13 @@ public sealed class MembershipClient : IMembershipClient, IAsyncDisposable, IDis
         new(options.WithClampedDurations(), random, new DaemonSelector(calls, providerCalls));
 
     /// <summary>Creates a client on the same connection whose calls are those of a session of the web page.</summary>
-    internal MembershipClient ForSession(string token) => new(_options, _random, _calls.Intercept(headers =>
+    internal MembershipClient ForSession(string token) => new(_options, _random, AddHeader(_calls, LoginHeader.Name, token));
+
+    private static CallInvoker AddHeader(CallInvoker calls, string name, string value) => calls.Intercept(headers =>
     {
-        headers.Add(LoginHeader.Name, token);
+        headers.Add(name, value);
         return headers;
-    }));
+    });
 
     /// <summary>Creates a client on the same connection whose calls may take longer.</summary>
     internal MembershipClient WithExtraTime(TimeSpan time) =>

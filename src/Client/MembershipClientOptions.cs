@@ -161,6 +161,9 @@ public sealed record MembershipClientOptions
     /// <summary>False in a test cluster, where no daemon returns by itself.</summary>
     internal bool AwaitsDaemonToPark { get; init; } = true;
 
+    /// <summary>True to send <see cref="Grpc.WithholdHeader"/> with every call.</summary>
+    internal bool AsksToWithhold { get; init; }
+
     /// <summary>The lease to ask for if <see cref="LockLease"/> is null. The daemon shortens it to its limit.</summary>
     internal TimeSpan DefaultLockLease { get; init; }
 

@@ -16,6 +16,7 @@ using Membership.Cli.History;
 using Membership.Cli.Import;
 using Membership.Cli.Locks;
 using Membership.Cli.Problems;
+using Membership.Cli.Report;
 using Membership.Cli.Resources;
 using Membership.Cli.Ring;
 using Membership.Cli.Services;
@@ -146,6 +147,7 @@ internal static class Mbr
             "check", "Run health checks for a monitoring system such as Nagios or Prometheus.", CheckCommands.CreateProblemsCommand(host),
             CheckCommands.CreateQuorumCommand(host), CheckCommands.CreateLinksCommand(host), CheckCommands.CreateResourcesCommand(host)));
         root.Subcommands.Add(DoctorCommand.Create(host));
+        root.Subcommands.Add(ReportCommand.Create(host, ParseAndInvokeAsync));
         root.Subcommands.Add(CreateCommandGroup(
             "auth", "Show your identity, role and permissions on the daemon.", AuthCommands.CreateWhoAmICommand(host),
             AuthCommands.CreateCanICommand(host)));

@@ -131,7 +131,7 @@ internal sealed class FakeDaemon
 
     /// <summary>Handles WhoAmI, which returns the caller's identity and role.</summary>
     public Func<WhoAmIRequest, WhoAmIResponse> OnWhoAmI { get; set; } =
-        static _ => new WhoAmIResponse { Identity = "uid:0 pid:1", Role = Role.Admin, Because = "root is admin" };
+        static _ => new WhoAmIResponse { Identity = "uid:0 pid:1", Role = Role.Admin, Because = "root is admin", Withholds = true };
 
     /// <summary>Handles GetHistory. If null, the fake simulates an older daemon without an event history.</summary>
     public Func<GetHistoryRequest, GetHistoryResponse>? OnGetHistory { get; init; }

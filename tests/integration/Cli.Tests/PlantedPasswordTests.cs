@@ -1,3 +1,5 @@
+using Membership.Cli.Tests.Report;
+
 namespace Membership.Cli.Tests;
 
 /// <summary>Plants a password in every key that may hold one, and looks for it in the commands that read a file.</summary>
@@ -90,6 +92,39 @@ public sealed class PlantedPasswordTests : IDisposable
         var run = await RunAsync(shown, "config check FILE");
 
         Assert.Contains(":7:1: this line contains (hidden)", run.Output + run.Error, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("--password, ", "")]
+    [InlineData("/bin/x", "x")]
+    [InlineData("--env=MYSQL_PWD=", "-p")]
+    [InlineData("{ PGPASSWORD: ", "{ X")]
+    [InlineData("command: [/bin/x, --password, ", "comand: [")]
+    [InlineData("type: process", $"type: process, -p{Password}")]
+    [InlineData("type: process", $"type: process, health: x -p{Password}")]
+    [InlineData("type: process", "type: proces")]
+    [InlineData("snmp_pass", "community")]
+    [InlineData("the old password: ", "")]
+    [InlineData("key_file: web.key", $"key_file: >- # {Password}\n  web.key")]
+    [InlineData("quorum:", $"telemetry: {{ otlp: \"https://h/{Password}\" }}\nquorum:")]
+    [InlineData("quorum:", $"alerts: [{{ name: a, url: \"https://h/{Password}\", headers: {{ A: {Password} }} }}]\nquorum:")]
+    [InlineData("resources:", "---\nresources:")]
+    [InlineData("nodes:", "nodes: [")]
+    public async Task Report_has_no_password_in_any_file(string usual, string changed)
+    {
+        await File.WriteAllTextAsync(_scratch["m.yaml"], Configuration.Replace(usual, changed, StringComparison.Ordinal));
+        UnpackedReport.InstallJournal(_scratch,
+        [
+            ("membershipd", $"membershipd[5004] Node 1: resource a failed on this node: {Password}"),
+            ("membershipd", $"membershipd[2124] heuristics: /bin/x {Password} failed"),
+            ("membershipd", $"m.yaml:3:1: {Password} is not a number"),
+            ("membership-keeper", $"a: {Password}"),
+        ]);
+
+        var report = await UnpackedReport.CreateAsync(_scratch, new FakeConnector());
+
+        Assert.Contains("5004 (hidden)", report.Files["journal.txt"], StringComparison.Ordinal);
+        Assert.All(report.Files.Values.Append(report.Run.Output), text => Assert.DoesNotContain(Password, text, StringComparison.Ordinal));
     }
 
     private async Task<MbrRun> RunAsync(string configuration, string line)

@@ -9,7 +9,8 @@ internal static class ChecksummedTar
 {
     private const string ChecksumsName = "SHA256SUMS";
 
-    public static byte[] Pack(OrderedDictionary<string, byte[]> files, DateTimeOffset time)
+    /// <param name="folder">Empty, or the directory into which tar unpacks the files, with a final slash.</param>
+    public static byte[] Pack(OrderedDictionary<string, byte[]> files, DateTimeOffset time, string folder = "")
     {
         using var archive = new MemoryStream();
         using (var writer = new TarWriter(archive, leaveOpen: true))
@@ -17,7 +18,7 @@ internal static class ChecksummedTar
             foreach (var (name, content) in files.Append(new(ChecksumsName, FormatChecksums(files))))
             {
                 using var data = new MemoryStream(content);
-                writer.WriteEntry(new GnuTarEntry(TarEntryType.RegularFile, name)
+                writer.WriteEntry(new GnuTarEntry(TarEntryType.RegularFile, folder + name)
                 {
                     DataStream = data,
                     Mode = NewFile.SecretMode,

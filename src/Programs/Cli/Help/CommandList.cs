@@ -63,7 +63,8 @@ internal static class CommandList
             ("group", "Inspect process groups, and send to them"),
             ("ring", "Send and read messages directly on the ring"),
             ("bench", "Measure throughput and latency"),
-            ("record", "Save the node's recent decisions for a bug report"),
+            ("report", "Collect one archive for a bug report"),
+            ("record", "Save the node's recent decisions"),
             ("replay", "Replay saved decisions"),
         ]),
     ];

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Text;
 
 namespace Membership.Cli.History;
 
@@ -26,7 +25,7 @@ internal static class RecordReplayCommands
                 var decisions = await context.WithinTimeoutAsync(
                     "reading decisions", token => daemon.History.GetDecisionsAsync(parse.GetValue(withoutText), token), cancellationToken);
                 var name = parse.GetRequiredValue(file);
-                NewFile.Write(name, Encoding.UTF8.GetString(decisions.Span), NewFile.SecretMode);
+                NewFile.Write(name, decisions.Span, NewFile.SecretMode);
                 context.WriteResult(
                     () => new RecordingJson(name, decisions.Length),
                     $"Wrote {decisions.Length} bytes to "

@@ -12,14 +12,17 @@ internal static class NewFile
     public const UnixFileMode PublicMode = SecretMode | UnixFileMode.GroupRead | UnixFileMode.OtherRead;
 
     /// <summary>Creates <paramref name="file"/> with the given text and mode, and flushes it to disk before returning.</summary>
-    public static void Write(string file, string text, UnixFileMode mode)
+    public static void Write(string file, string text, UnixFileMode mode) => Write(file, Encoding.UTF8.GetBytes(text), mode);
+
+    /// <summary>Creates <paramref name="file"/> with the given bytes and mode, and flushes it to disk before returning.</summary>
+    public static void Write(string file, ReadOnlySpan<byte> content, UnixFileMode mode)
     {
         try
         {
             using var stream = Create(file, mode);
             try
             {
-                stream.Write(Encoding.UTF8.GetBytes(text));
+                stream.Write(content);
                 stream.Flush(flushToDisk: true);
             }
             catch (IOException)

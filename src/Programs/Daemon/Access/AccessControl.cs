@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Grpc.Core;
 using Membership.Configuration;
+using Membership.Grpc;
 using Membership.Grpc.Errors;
 using Membership.Grpc.Server;
 using Membership.V1;
@@ -84,6 +85,7 @@ internal sealed class AccessControl
         var caller = Identify(context);
         var (role, because) = _roles.ResolveRole(caller);
         var response = new WhoAmIResponse { Identity = caller.Identity, Role = role, Because = because };
+        response.Withholds = AsksToWithhold(context);
         if (method.Length == 0) return response;
         var queriedMethod = _methods.Find(method) ?? throw RichError.Of(StatusCode.NotFound, "UNKNOWN_METHOD",
             $"method {Printable.Quote(method)} not found. Use a name such as membership.v1.AdminService/SetVotes; "
@@ -147,7 +149,10 @@ internal sealed class AccessControl
 
     /// <summary>The role is resolved for each reply, because a stream may outlast it.</summary>
     private object FilterReply(ServerCallContext context, object reply) =>
-        Disclosure.Filter(reply, () => _roles.ResolveRole(Identify(context)).Role);
+        Disclosure.Filter(reply, () => AsksToWithhold(context) ? Role.Read : _roles.ResolveRole(Identify(context)).Role);
+
+    private static bool AsksToWithhold(ServerCallContext context) =>
+        context.GetHttpContext().Request.Headers[WithholdHeader.Name].Count > 0;
 
     private void OnCallEnded(ServerCallContext context, Status status)
     {

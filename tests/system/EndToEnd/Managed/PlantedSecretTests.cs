@@ -99,6 +99,7 @@ public sealed class PlantedSecretTests
 
         AssertOtherUserFindsNothing(cluster);
         AssertClean(ReadAlerts("plain"));
+        await AssertReportIsCleanAsync(cluster);
 
         string ReadAlerts(string receiver) => Path.Combine(folder, receiver) is var file && File.Exists(file) ? File.ReadAllText(file) : "";
     }
@@ -185,6 +186,18 @@ public sealed class PlantedSecretTests
                 (type.FindFieldByName("with_output") ?? type.FindFieldByName("all_transitions"))?.Accessor.SetValue(request, true);
                 return request;
             });
+
+    private static async Task AssertReportIsCleanAsync(ManagedCluster cluster)
+    {
+        var archive = Path.Combine(cluster.Daemons.Folder, "report.tar.gz");
+        var result = JsonElement.Parse(await cluster.RunAsync(2, $"report {archive} --json {cluster.GetFileOptions(2)}"));
+        // These daemons do not run under systemd.
+        Assert.All(result.GetProperty("missing").EnumerateArray(), each => Assert.Equal("journal.txt", $"{each.GetProperty("part")}"));
+
+        var files = ExternalCommand.Execute("tar", ManagedCluster.WaitTimeout, "--extract", "--to-stdout", "--file", archive).Output;
+        Assert.Contains("exited with code 3; last output: (hidden)", files, StringComparison.Ordinal);
+        AssertClean(files);
+    }
 
     private static void AssertOtherUserFindsNothing(ManagedCluster cluster)
     {
