@@ -3,7 +3,7 @@ using Membership.Links;
 
 namespace Membership.Node;
 
-/// <summary>What the previous daemon has left on this host. The default value stands for nothing.</summary>
+/// <summary>The record that the previous daemon has left on this host. The default value means that there is none.</summary>
 /// <param name="Page">A copy of its <see cref="InheritancePage"/>.</param>
 /// <param name="BootId">Identifies the present boot of the host.</param>
 /// <param name="IsLeaseValid">Its lease, or its restart lease, has not expired yet.</param>

@@ -221,7 +221,7 @@ public sealed record FailoverState(
     /// <summary>This node has begun its departure, so it must not ask the witness for its votes in a new view.</summary>
     public bool IsDeparting { get; init; }
 
-    /// <summary>What this daemon passes on to the next one on its host.</summary>
+    /// <summary>The facts that this daemon passes on to the next one on its host.</summary>
     public Inheritance Inheritance { get; init; } = Inheritance.None;
 
     /// <summary>The witness must keep this node's grant, because the keeper has or gets a lease that outlasts a daemon.</summary>

@@ -4,7 +4,7 @@ using Membership.Quorum;
 
 namespace Membership.Failover;
 
-/// <summary>What a daemon knows only in its memory, and passes on to its successor (docs/internals/daemon-restarts.md).</summary>
+/// <summary>The in-memory facts that a daemon passes on to its successor (docs/internals/daemon-restarts.md).</summary>
 public sealed record Inheritance
 {
     /// <summary>Nothing is known.</summary>
@@ -43,7 +43,7 @@ public sealed record Inheritance
         Fencing.Write(writer, clock);
     }
 
-    /// <summary>Reads what <see cref="Write"/> has written.</summary>
+    /// <summary>Reads the output of <see cref="Write"/>.</summary>
     public static Inheritance Read(ref StateReader reader, HostClock clock)
     {
         var (hasBeenQuorate, areRecordsCurrent) = (reader.ReadBoolean(), reader.ReadBoolean());

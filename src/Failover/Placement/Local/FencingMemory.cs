@@ -5,7 +5,7 @@ using Membership.Totem;
 
 namespace Membership.Failover.Local;
 
-/// <summary>What the daemons of one host know about the nodes that they may have to fence.</summary>
+/// <summary>The facts that the daemons of one host keep about the nodes that they may have to fence.</summary>
 /// <param name="StartedAt">The start of the first of these daemons; <see cref="Instant.Never"/> if there was none.</param>
 /// <param name="UnobservedSince">
 /// The end of the last daemon that was in a primary view, if the present one has been in none; otherwise <see cref="Instant.Never"/>.
@@ -31,7 +31,7 @@ internal sealed record FencingMemory(Instant StartedAt, Instant UnobservedSince,
     }
 }
 
-/// <summary>What is known about one node.</summary>
+/// <summary>The fencing facts about one node.</summary>
 /// <param name="IsMet">The node has been in a primary view with this one.</param>
 /// <param name="Partition">The node's present absence, or null.</param>
 /// <param name="WrongDevices">The <see cref="FenceTarget.Devices"/> that have reported "off" for the running node, or null.</param>

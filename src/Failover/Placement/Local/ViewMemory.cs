@@ -3,7 +3,7 @@ using Membership.Quorum;
 
 namespace Membership.Failover.Local;
 
-/// <summary>What the daemons of one host know about their primary views. It shows that a frozen process has had no successor.</summary>
+/// <summary>The record of one host's primary views, which proves that a frozen process has had no successor.</summary>
 /// <param name="LastViews">For each node, the last primary view that it shared with this host.</param>
 /// <param name="UnprovenAt">The latest <see cref="EntryLeaseExpiry.UnprovenAt"/> of the keeper's instances.</param>
 /// <param name="WitnessGrant">The witness's grant with which this host's last primary view began, if any.</param>

@@ -37,7 +37,7 @@ internal sealed unsafe class InheritanceStore : IDisposable
         InheritancePage.Begin(Page, bootId);
     }
 
-    /// <summary>What the previous daemon had left.</summary>
+    /// <summary>The previous daemon's record, as it was when this store took over the file.</summary>
     public Predecessor Predecessor { get; }
 
     /// <summary>The mapped page. Only the ring thread writes it.</summary>

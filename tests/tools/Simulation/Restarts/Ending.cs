@@ -21,7 +21,7 @@ public enum Excuse
     EarlierProtocol,
 }
 
-/// <summary>What has happened to the hosts and the services by the end of a run.</summary>
+/// <summary>The outcome of a run for the hosts and the services.</summary>
 /// <param name="Fenced">The nodes that a device or a watchdog has reset.</param>
 /// <param name="Running">The services that run at the end.</param>
 /// <param name="Starts">How often each service has been started. One more start of a running service means one more stop.</param>

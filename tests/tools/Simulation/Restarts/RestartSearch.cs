@@ -10,7 +10,7 @@ namespace Membership.Simulation.Restarts;
 /// <param name="template">The settings that all runs share.</param>
 internal sealed class RestartSearch(Plan template, Action<string> log)
 {
-    /// <summary>The number of restarts that are drawn for one plan. They share its run without a restart.</summary>
+    /// <summary>The number of runs with a random restart that are compared with one plan's run without a restart.</summary>
     private const int RestartsPerPlan = 5;
 
     private readonly Lock _gate = new();

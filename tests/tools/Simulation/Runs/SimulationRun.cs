@@ -56,7 +56,7 @@ internal sealed class SimulationRun
     /// <summary>How the run has ended, for the statistics of a campaign; null if its workloads do not tell.</summary>
     public string? Outcome { get; set; }
 
-    /// <summary>What <see cref="RestartSearch"/> compares; null for other workloads.</summary>
+    /// <summary>The outcome that <see cref="RestartSearch"/> compares; null for other workloads.</summary>
     public Ending? Ending { get; set; }
 
     public IReadOnlyList<SimulatedHost> Hosts => World.Hosts;
