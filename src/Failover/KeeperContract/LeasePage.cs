@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using System.IO.MemoryMappedFiles;
 
 namespace Membership.KeeperContract;
 
@@ -34,18 +33,15 @@ public sealed unsafe class LeasePage : IDisposable
     private const int UsedBytes = 64;
     private const string BootIdFile = "/proc/sys/kernel/random/boot_id";
 
-    private readonly MemoryMappedFile _file;
-    private readonly MemoryMappedViewAccessor _view;
+    private readonly MappedFile _file;
     private readonly byte* _page;
     private readonly SleepMeter _sleep;
 
     private LeasePage(FileStream file, SleepMeter sleep)
     {
         _sleep = sleep;
-        _file = MemoryMappedFile.CreateFromFile(
-            file, null, PageBytes, MemoryMappedFileAccess.ReadWrite, HandleInheritability.None, leaveOpen: false);
-        _view = _file.CreateViewAccessor(0, PageBytes);
-        _view.SafeMemoryMappedViewHandle.AcquirePointer(ref _page);
+        _file = new MappedFile(file, PageBytes);
+        _page = _file.Start;
     }
 
     /// <summary>The current time on the lease clock: CLOCK_MONOTONIC in nanoseconds.</summary>
@@ -105,13 +101,7 @@ public sealed unsafe class LeasePage : IDisposable
     }
 
     /// <summary>Unmaps the page. The file is not deleted.</summary>
-    public void Dispose()
-    {
-        _view.SafeMemoryMappedViewHandle.ReleasePointer();
-        _view.SafeMemoryMappedViewHandle.Dispose();   // or the view would be flushed, which fails for locked memory
-        _view.Dispose();
-        _file.Dispose();
-    }
+    public void Dispose() => _file.Dispose();
 
     private void IncrementExpiryCount() => Volatile.Write(ref *(long*)(_page + ExpiryCountOffset), ExpiryCount + 1);
 

@@ -19,7 +19,7 @@ internal sealed class HandoverDriver(string node, RingHost host, LocalKeeper kee
     /// <summary>A departure or a reconnection can complete without a change of the resource state, so there is no event.</summary>
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(2);
 
-    private long _clockOriginNs;   // the node's time 0 on the lease's clock
+    private HostClock _clock;
     private string _resourceThatEndsWithDaemon = "";
     private long _finalLeaseEndNs;
 
@@ -52,7 +52,7 @@ internal sealed class HandoverDriver(string node, RingHost host, LocalKeeper kee
 
     void IHandoverHost.WriteFinalLease(Instant until)
     {
-        _finalLeaseEndNs = until == Instant.Never ? LeasePage.UnlimitedDeadline : _clockOriginNs + until.Nanoseconds;
+        _finalLeaseEndNs = _clock.ToHostTime(until);   // Instant.Never becomes LeasePage.UnlimitedDeadline
         keeper.Lease.WriteFinal(_finalLeaseEndNs);
     }
 
@@ -115,7 +115,7 @@ internal sealed class HandoverDriver(string node, RingHost host, LocalKeeper kee
             if (handover is null)
             {
                 handover = new ShutdownHandover(loop.Node, this, getKind(loop.Node), resources);
-                _clockOriginNs = loop.Clock.ToMonotonicNanoseconds(default);
+                _clock = new(loop.Clock.ToMonotonicNanoseconds(default));
                 _resourceThatEndsWithDaemon = loop.Node.ResourceThatEndsWithDaemon ?? "";
             }
 

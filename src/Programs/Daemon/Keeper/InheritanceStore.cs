@@ -1,6 +1,6 @@
 using System.Globalization;
-using System.IO.MemoryMappedFiles;
 using System.Runtime.InteropServices;
+using Membership.KeeperContract;
 using Membership.Node;
 
 namespace Membership.Daemon.Keeper;
@@ -11,9 +11,7 @@ internal sealed unsafe class InheritanceStore : IDisposable
     /// <summary>The name of the file in the keeper directory.</summary>
     public const string FileName = "inheritance";
 
-    private readonly MemoryMappedFile _file;
-    private readonly MemoryMappedViewAccessor _view;
-    private readonly byte* _page;
+    private readonly MappedFile _file;
 
     /// <summary>Takes over the file, which is empty afterwards.</summary>
     /// <param name="directory">The keeper directory.</param>
@@ -30,9 +28,7 @@ internal sealed unsafe class InheritanceStore : IDisposable
             if (file.Length < InheritancePage.Bytes) file.Write(new byte[InheritancePage.Bytes]);
         }
 
-        _file = MemoryMappedFile.CreateFromFile(path, FileMode.Open);
-        _view = _file.CreateViewAccessor(0, InheritancePage.Bytes);
-        _view.SafeMemoryMappedViewHandle.AcquirePointer(ref _page);
+        _file = new MappedFile(new FileStream(path, FileMode.Open, FileAccess.ReadWrite, FileShare.Read), InheritancePage.Bytes);
         Predecessor = new Predecessor(earlier ?? Page.ToArray(), bootId, isLeaseValid);
         InheritancePage.Begin(Page, bootId);
     }
@@ -41,7 +37,7 @@ internal sealed unsafe class InheritanceStore : IDisposable
     public Predecessor Predecessor { get; }
 
     /// <summary>The mapped page. Only the ring thread writes it.</summary>
-    public Span<byte> Page => new(_page, InheritancePage.Bytes);
+    public Span<byte> Page => new(_file.Start, InheritancePage.Bytes);
 
     /// <summary>
     /// Returns an id for the current boot: the kernel's boot id plus the start time of PID 1, which distinguishes container restarts.
@@ -55,11 +51,5 @@ internal sealed unsafe class InheritanceStore : IDisposable
         return [.. boot, .. MemoryMarshal.AsBytes([started])];
     }
 
-    public void Dispose()
-    {
-        _view.SafeMemoryMappedViewHandle.ReleasePointer();
-        _view.SafeMemoryMappedViewHandle.Dispose();   // or the view would be flushed, which fails for locked memory
-        _view.Dispose();
-        _file.Dispose();
-    }
+    public void Dispose() => _file.Dispose();
 }
