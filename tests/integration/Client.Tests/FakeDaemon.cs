@@ -36,12 +36,13 @@ internal sealed class FakeDaemon : IAsyncDisposable
         return daemon;
     }
 
-    /// <summary>Starts a daemon that fails all probes, so that a client moves to it only for the cause that the test provides.</summary>
-    public static async Task<FakeDaemon> StartSpareAsync()
+    /// <summary>Starts a second daemon. Both then fail all probes, so that only the test's own cause moves a client.</summary>
+    /// <remarks>If this daemon answered, the first probe after the move would bring the client back to it.</remarks>
+    public async Task<FakeDaemon> StartSpareAsync()
     {
-        var daemon = await StartAsync();
-        daemon.Quorum.FailsQueries = true;
-        return daemon;
+        var spare = await StartAsync();
+        Quorum.FailsQueries = spare.Quorum.FailsQueries = true;
+        return spare;
     }
 
     public MembershipClient CreateClient(Func<MembershipClientOptions, MembershipClientOptions>? configure = null)

@@ -9,10 +9,13 @@ internal sealed class FakeQuorumService(string incarnationId) : QuorumService.Qu
     private readonly Lock _gate = new();
     private readonly List<V1.Quorum> _records = [];
     private TaskCompletionSource _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private int _queryCount;
 
     public List<WatchQuorumRequest> WatchRequests { get; } = [];
 
     public bool FailsQueries { get; set; }
+
+    public int QueryCount => Volatile.Read(ref _queryCount);
 
     public void PublishQuorumState(bool quorate, ulong votes, ulong epoch = 0, long changedAtNs = 0)
     {
@@ -46,6 +49,7 @@ internal sealed class FakeQuorumService(string incarnationId) : QuorumService.Qu
 
     public override Task<GetQuorumResponse> GetQuorum(GetQuorumRequest request, ServerCallContext context)
     {
+        Interlocked.Increment(ref _queryCount);
         if (FailsQueries) throw new RpcException(new Status(StatusCode.Unavailable, "failed by the test"));
         lock (_gate)
             return Task.FromResult(new GetQuorumResponse { Quorum = _records.LastOrDefault() ?? new V1.Quorum { Reason = "not started" } });

@@ -16,7 +16,7 @@ public sealed class LockLeaseTests
     public async Task Client_renews_its_lease_before_migrating_and_has_the_full_lease_for_the_migration()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        await using var other = await FakeDaemon.StartSpareAsync();
+        await using var other = await daemon.StartSpareAsync();
         (daemon.Locks.LeaseDuration, other.Locks.LeaseDuration) = (Lease, Lease);
         await using var client = daemon.CreateClient(
             options => options with { Endpoint = $"{daemon.SocketPath},{other.SocketPath}", TimeProvider = _time });
@@ -44,7 +44,7 @@ public sealed class LockLeaseTests
     public async Task Previous_daemon_cannot_extend_the_lease_for_renewals_sent_after_the_migration_began()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        await using var other = await FakeDaemon.StartSpareAsync();
+        await using var other = await daemon.StartSpareAsync();
         (daemon.Locks.LeaseDuration, other.Locks.LeaseDuration) = (Lease, Lease);
         await using var client = daemon.CreateClient(
             options => options with { Endpoint = $"{daemon.SocketPath},{other.SocketPath}", TimeProvider = _time });

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Threading.Channels;
+using Membership.Namespaces;
 using Membership.V1;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -144,7 +145,8 @@ public sealed class LockTests
     public async Task TryAcquire_that_is_refused_without_quorum_is_repeated_at_a_quorate_daemon()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        await using var other = await FakeDaemon.StartSpareAsync();
+        await using var other = await daemon.StartSpareAsync();
+        daemon.Quorum.FailsQueries = false;
         await using var client = daemon.CreateClient(options => options with { Endpoint = $"{daemon.SocketPath},{other.SocketPath}" });
         var trying = client.Locks.TryAcquireAsync("orders");
         var call = await NextCallAsync(daemon);
@@ -185,7 +187,7 @@ public sealed class LockTests
     public async Task Held_locks_and_pending_acquires_migrate_to_another_daemon(string cause)
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        await using var other = await FakeDaemon.StartSpareAsync();
+        await using var other = await daemon.StartSpareAsync();
         (other.Locks.DaemonName, daemon.Locks.LeaseDuration, other.Locks.LeaseDuration) =
             ("b", TimeSpan.FromSeconds(10), TimeSpan.FromSeconds(10));
         await using var client = daemon.CreateClient(options => options with { Endpoint = $"{daemon.SocketPath},{other.SocketPath}" });
@@ -206,6 +208,13 @@ public sealed class LockTests
         HoldRequest[] requests = [await next.NextRequestAsync(), await next.NextRequestAsync()];
         Assert.Equal(pendingRequest.Acquire, requests.Single(request => request.Acquire is not null).Acquire);
         Assert.Equal(2, Assert.Single(requests.Single(request => request.Write is not null).Write.Value));
+        if (cause == "daemon is unresponsive")
+        {
+            // A round of probes has two queries. One whole round must leave the session where it is.
+            var queries = other.Quorum.QueryCount + 4;
+            await Eventually.HoldsAsync("a round of probes has ended", () => other.Quorum.QueryCount >= queries);
+        }
+
         await next.GrantAsync(pendingRequest, 8);
         Assert.Equal((8UL, true), ((await waiting.WaitAsync(TestTimeout)).FencingToken, held.IsHeld));
         Assert.False(held.Lost.IsCancellationRequested);
@@ -215,7 +224,7 @@ public sealed class LockTests
     public async Task Session_stays_on_a_stopping_daemon_until_another_daemon_responds()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        await using var other = await FakeDaemon.StartSpareAsync();
+        await using var other = await daemon.StartSpareAsync();
         await using var client = daemon.CreateClient(options => options with { Endpoint = $"{daemon.SocketPath},{other.SocketPath}" });
         var (call, _, held) = await AcquireAsync(daemon, client);
         await other.StopAsync();
@@ -234,7 +243,7 @@ public sealed class LockTests
     public async Task Lock_granted_without_a_lease_is_requested_again_if_the_next_daemon_does_not_confirm_it()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        await using var other = await FakeDaemon.StartSpareAsync();
+        await using var other = await daemon.StartSpareAsync();
         daemon.Locks.LeaseDuration = TimeSpan.Zero;
         await using var client = daemon.CreateClient(options => options with { Endpoint = $"{daemon.SocketPath},{other.SocketPath}" });
         var acquiring = client.Locks.AcquireAsync("orders");
@@ -255,7 +264,7 @@ public sealed class LockTests
     public async Task Lock_is_lost_if_the_next_daemon_does_not_confirm_it_after_migration()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        await using var other = await FakeDaemon.StartSpareAsync();
+        await using var other = await daemon.StartSpareAsync();
         await using var client = daemon.CreateClient(options => options with { Endpoint = $"{daemon.SocketPath},{other.SocketPath}" });
         var (_, _, held) = await AcquireAsync(daemon, client);
         await daemon.StopAsync();
