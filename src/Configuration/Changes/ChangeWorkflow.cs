@@ -130,6 +130,7 @@ public sealed class ChangeWorkflow(ConfigurationClient client, ConfigurationChan
         },
         BaseVersion = baseVersion,
         DraftId = _change.DraftId,
+        Command = _change is { Command: not "", NamedResource: { } resource } ? $"{_change.Command} {resource}" : _change.Command,
         Overwrite = _change.MayOverwrite,
         Force = _change.IsForced,
         DryRun = isDryRun,

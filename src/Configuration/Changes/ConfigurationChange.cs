@@ -26,6 +26,9 @@ public sealed record ConfigurationChange(ByteString File, ulong BaseVersion)
     /// <summary>Identifies a stamped draft, so that its next edit is not taken for an outdated copy. Empty for other changes.</summary>
     public string DraftId { get; init; } = "";
 
+    /// <summary>The words of the <c>mbr</c> command that has made the edit, such as <c>resource set</c>, or empty.</summary>
+    public string Command { get; init; } = "";
+
     /// <summary>Findings about the change's files, which the preview shows.</summary>
     public IReadOnlyList<string> Warnings { get; init; } = [];
 

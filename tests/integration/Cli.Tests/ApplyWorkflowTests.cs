@@ -59,6 +59,24 @@ public sealed class ApplyWorkflowTests : IDisposable
         Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(Drafts[0]));
     }
 
+    [Theory]
+    [InlineData("resource add web process command=[/bin/true]", "resource add web")]
+    [InlineData("fence remove n1", "fence remove")]
+    public async Task Change_names_its_command_without_the_settings(string command, string recorded)
+    {
+        await RunAsync($"{command} --yes --wait 0", "");
+
+        Assert.Equal(recorded, _service.Committed?.Command);
+    }
+
+    [Fact]
+    public async Task New_fence_device_is_to_be_tested_from_another_node()
+    {
+        var run = await RunAsync("fence add n1 fence_none plug=2 --yes --wait 0", "");
+
+        Assert.EndsWith("next: on a node other than n1, test the device: mbr fence test n1\n", run.Output, StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task Invalid_edit_is_reopened_on_request()
     {

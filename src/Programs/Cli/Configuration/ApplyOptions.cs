@@ -9,6 +9,9 @@ internal sealed record ApplyOptions(bool IsConfirmed, bool IsDryRun, bool MayOve
 
     public bool MustNotWeaken { get; init; }
 
+    /// <summary>The words of the command, such as <c>resource set</c>.</summary>
+    public string CommandName { get; init; } = "";
+
     /// <summary>Adds these options and those of the daemon connection to a command, and sets its handler.</summary>
     public static Command AddTo(
         Command command, CliHost host, Func<CommandContext, ApplyOptions, ParseResult, CancellationToken, Task> action)
@@ -38,7 +41,9 @@ internal sealed record ApplyOptions(bool IsConfirmed, bool IsDryRun, bool MayOve
             var limit = OptionValues.ParseDuration(parse, wait, TimeSpan.Zero, CommonOptions.TimeoutMax);
             var options = new ApplyOptions(
                 parse.GetValue(yes), parse.GetValue(dryRun), parse.GetValue(overwrite), hasForce && parse.GetValue(force), limit);
-            await action(context, options with { MustNotWeaken = parse.GetValue(refuseWeaker) }, parse, cancellationToken);
+            var name = $"{command.Parents.First().Name} {command.Name}";
+            await action(
+                context, options with { MustNotWeaken = parse.GetValue(refuseWeaker), CommandName = name }, parse, cancellationToken);
             return ExitCode.Ok;
         });
     }

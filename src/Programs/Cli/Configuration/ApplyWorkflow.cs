@@ -9,8 +9,13 @@ namespace Membership.Cli.Configuration;
 internal sealed class ApplyWorkflow(ManagedConfigurationClient client, ApplyOptions options, ConfigurationChange proposed)
 {
     private readonly CommandContext _context = client.Context;
-    private readonly ConfigurationChange _change =
-        proposed with { MayOverwrite = options.MayOverwrite, IsForced = options.IsForced, MustNotWeaken = options.MustNotWeaken };
+    private readonly ConfigurationChange _change = proposed with
+    {
+        MayOverwrite = options.MayOverwrite,
+        IsForced = options.IsForced,
+        MustNotWeaken = options.MustNotWeaken,
+        Command = options.CommandName,
+    };
 
     private List<NodeProgress> _nodes = [];
     private ResourceOutcome _resources = new(new(), [], [], []);

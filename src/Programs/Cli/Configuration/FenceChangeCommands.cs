@@ -35,7 +35,8 @@ internal static class FenceChangeCommands
                     : null;
                 return editor.WithFenceDevice(parse.GetRequiredValue(node), program, values, parse.GetValue(sameLevel), query?.Metadata);
             },
-            parse => [$"test the device: mbr fence test {parse.GetRequiredValue(node)}"]);
+            parse =>
+                [$"on a node other than {parse.GetRequiredValue(node)}, test the device: mbr fence test {parse.GetRequiredValue(node)}"]);
     }
 
     /// <summary>Builds <c>fence remove</c>.</summary>

@@ -46,7 +46,7 @@ internal static class MbrCommandFormatter
         RevokeLoginsRequest { Id: not "" } logins => $"page revoke {Escape(logins.Id)}",
         RevokeLoginsRequest logins => logins.User is "" ? "page revoke --all" : $"page revoke --user {Escape(logins.User)}",
         RotateKeyRequest => "key rotate",
-        ApplyConfigurationRequest apply => apply.Overwrite ? "config apply --overwrite" : "config apply",
+        ApplyConfigurationRequest { Command: "" or "config apply" } apply => apply.Overwrite ? "config apply --overwrite" : "config apply",
         TestAlertsRequest test => test.Name is "" ? "alert test" : $"alert test {Escape(test.Name)}",
         HideProblemRequest { ForMs: 0 } problem => $"problem show {Escape(problem.Id)}",
         HideProblemRequest problem => $"problem hide {Escape(problem.Id)} --for {FormatDuration(problem.ForMs)}",
@@ -84,6 +84,9 @@ internal static class MbrCommandFormatter
     {
         RevokeLocksRequest locks => $"revoked the locks of session {locks.Session} of {nameOf(locks.Node)} with `mbr lock release`",
         ExpelRequest expel => $"expelled {nameOf(expel.Node)} ({Escape(expel.Reason)})",
+        // The client names the command, so the sentence itself must state what the call did.
+        ApplyConfigurationRequest apply =>
+            $"changed the configuration with `mbr {Escape(apply.Command)}{(apply.Overwrite ? " --overwrite" : "")}`",
         ReloadRequest => "reloaded the local configuration file",
         SetFaultsRequest { Faults.Count: 0 } => "removed all injected network faults",
         SetFaultsRequest faults => $"injected {Plural.Format(faults.Faults.Count, "network fault")}",

@@ -121,7 +121,7 @@ internal sealed class ServiceTimeline(CurrentConfiguration current, MembershipTi
         (_sectionDigest, _specs) =
             (state.ConfigurationDigest,
                 [.. state.Resources.Where(static resource => !resource.IsRemoved).Select(static resource => resource.Spec)]);
-        return isFirst ? null : new ClusterEvent.Reconfigured(at, [.. ConfigurationDifferences.Compare(current.Value, before, _specs)])
+        return isFirst ? null : new ClusterEvent.Reconfigured(at, [.. ChangedResourceSettings.Compare(current.Value, before, _specs)])
         {
             Id = string.Create(CultureInfo.InvariantCulture, $"section {state.ConfigurationDigest:x16}"),
         };

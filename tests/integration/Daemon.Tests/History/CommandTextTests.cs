@@ -45,6 +45,7 @@ public class CommandTextTests
         (new RevokeLoginsRequest(), "ran `mbr page revoke --all`"),
         (new RotateKeyRequest(), "ran `mbr key rotate`"),
         (new ApplyConfigurationRequest(), "ran `mbr config apply`"),
+        (new ApplyConfigurationRequest { Command = "resource set db" }, "changed the configuration with `mbr resource set db`"),
         (new ReloadRequest { Apply = true, Everywhere = true }, "ran `mbr config reload`"),
         (new ReloadRequest { Apply = true }, "reloaded the local configuration file"),
         (new HideProblemRequest { Id = "link:n1", ForMs = 28_800_000 }, "ran `mbr problem hide link:n1 --for 8h`"),
