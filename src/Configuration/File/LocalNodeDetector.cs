@@ -1,4 +1,5 @@
 using System.Net;
+using Membership.Settings;
 
 namespace Membership.Configuration;
 
@@ -14,16 +15,21 @@ public static class LocalNodeDetector
     /// names, then the host names in links, then the host's addresses. Performs no lookup. Returns null if there is no unique match.
     /// </summary>
     public static NodeConfiguration? Find(IReadOnlyList<NodeConfiguration> nodes, string host, IReadOnlyCollection<IPAddress> addresses) =>
-        FindUnique(nodes, node => NamesEqual(node.Name, host)) ?? FindUnique(nodes, node => NamesEqual(node.Name, ShortName(host)))
-        ?? FindUnique(nodes, node => NamesEqual(ShortName(node.Name), ShortName(host)))
-        ?? FindUnique(nodes, node => node.Links.Any(link => link.Address is null && NamesEqual(ShortName(link.Host), ShortName(host))))
-        ?? FindUnique(
-            nodes, node => node.Links.Any(link => link.Address is { } ip && (addresses.Contains(ip) || IPAddress.IsLoopback(ip))));
+        FindName([.. nodes.Select(static node => (node.Name, node.Links))], host, addresses) is { } name
+            ? nodes.First(node => node.Name == name)
+            : null;
 
-    private static NodeConfiguration? FindUnique(IReadOnlyList<NodeConfiguration> nodes, Func<NodeConfiguration, bool> matches)
+    /// <inheritdoc cref="Find"/>
+    public static string? FindName(
+        IReadOnlyList<(string Name, IReadOnlyList<LinkAddress> Links)> nodes, string host, IReadOnlyCollection<IPAddress> addresses)
     {
-        var found = nodes.Where(matches).Take(2).ToList();
-        return found is [var only] ? only : null;
+        return FindUnique(node => NamesEqual(node.Name, host)) ?? FindUnique(node => NamesEqual(node.Name, ShortName(host)))
+            ?? FindUnique(node => NamesEqual(ShortName(node.Name), ShortName(host)))
+            ?? FindUnique(node => node.Links.Any(link => link.Address is null && NamesEqual(ShortName(link.Host), ShortName(host))))
+            ?? FindUnique(node => node.Links.Any(link => link.Address is { } ip && (addresses.Contains(ip) || IPAddress.IsLoopback(ip))));
+
+        string? FindUnique(Func<(string Name, IReadOnlyList<LinkAddress> Links), bool> matches) =>
+            nodes.Where(matches).Take(2).ToList() is [var only] ? only.Name : null;
     }
 
     private static bool NamesEqual(string one, string other) => string.Equals(one, other, StringComparison.OrdinalIgnoreCase);

@@ -70,6 +70,10 @@ internal sealed class HostSetup : IDisposable
 
     public CliException CreateInUseError(string path) => new(ErrorCatalogue.HostInUse, ("path", path), ("remedy", DescribeCleanup()));
 
+    public static CliException CreateUnrecognizedError(string name) => SetupReports.Fail(
+        $"the daemon would not recognize its host as {name}",
+        $"set the name of that host (hostnamectl set-hostname {name}), then repeat the command there");
+
     /// <summary>Records that the setup is unfinished, and returns the host's TLS identity.</summary>
     /// <param name="identityFile">The identity of a host that is already set up, which is then not marked as unfinished.</param>
     public X509Certificate2 Begin(string? identityFile = null)
@@ -98,9 +102,7 @@ internal sealed class HostSetup : IDisposable
             if (check.Errors is [var error, ..])
                 throw SetupReports.Fail($"{error.Location} {error.Text.TrimEnd('.')}", "correct this host, then repeat the command");
             if (LocalNodeDetector.Detect(check.Configuration?.Nodes ?? [])?.Name != name)
-                throw SetupReports.Fail(
-                    $"the daemon would not recognize this host as {name}",
-                    $"set the host name (hostnamectl set-hostname {name}), then repeat the command");
+                throw CreateUnrecognizedError(name);
             // The inviting command gives the advice on quorum.
             foreach (var warning in check.Warnings.Where(static each => !each.Path.StartsWith("quorum", StringComparison.Ordinal)))
                 _context.ReportProgress($"warning: {warning.Location} {warning.Text}");

@@ -69,7 +69,7 @@ internal static class JoinCommand
 
             JoinRequest CreateRequest(byte[] secret) => new(
                 JoinStep.Prepare, secret, name, VersionCommand.CurrentVersion, addresses,
-                [.. facts.Addresses.Select(static each => each.Address.ToString())]);
+                [.. facts.Addresses.Select(static each => each.Address.ToString())], HostName: setup.StartsService ? facts.HostName : null);
         });
     }
 

@@ -21,6 +21,7 @@ internal enum JoinStep
 /// <param name="HostAddresses">All IP addresses of the host, beginning with the source address of the connection.</param>
 /// <param name="IsConfigured">Whether the host already has a configuration, which must then belong to the inviting cluster.</param>
 /// <param name="KeyProof">For a configured node, the HMAC of the secret under its cluster key.</param>
+/// <param name="HostName">The name by which the daemon will find its node. Null if the operator starts the daemon and names it.</param>
 internal sealed record JoinRequest(
     JoinStep Step,
     byte[] Secret,
@@ -29,7 +30,8 @@ internal sealed record JoinRequest(
     IReadOnlyList<string> Addresses,
     IReadOnlyList<string> HostAddresses,
     bool IsConfigured = false,
-    byte[]? KeyProof = null);
+    byte[]? KeyProof = null,
+    string? HostName = null);
 
 /// <summary>The reply to a <see cref="JoinRequest"/>. Exactly one field is set.</summary>
 /// <param name="Rejection">The reason why the token is not accepted.</param>

@@ -4,6 +4,7 @@ using Membership.Changes.Editing;
 using Membership.Cli.Access;
 using Membership.Cli.Configuration;
 using Membership.Cli.Status;
+using Membership.Configuration;
 using Membership.Settings;
 
 namespace Membership.Cli.Setup;
@@ -66,8 +67,8 @@ internal sealed class NodeAdmission
 
         _context.ReportProgress($"adding {request.Name}");
         present = await _cluster.EditAsync(
-            current => AddNode(current, request), () => _name = request.Name, current => FindUnfinishedJoin(current, request.Name),
-            cancellationToken);
+            current => RequireRecognized(AddNode(current, request), request), () => _name = request.Name,
+            current => FindUnfinishedJoin(current, request.Name), cancellationToken);
         _isPrepared = true;
         // A node in the view receives its files from the ring.
         if (present.IsPresent(request.Name)) return await CompleteAsync(request, cancellationToken);
@@ -103,6 +104,16 @@ internal sealed class NodeAdmission
                 $"{name} is configured with other addresses ({string.Join(", ", node.Links)})",
                 $"to move it to this host, use a token of mbr node replace {name}");
         return file;
+    }
+
+    /// <summary>The joining host checks this too, but only when it has its files, and so after the node was added.</summary>
+    private static ClusterFile? RequireRecognized(ClusterFile? file, JoinRequest request)
+    {
+        if (file is null || request.HostName is not { } host) return file;
+        var addresses = request.HostAddresses.Select(static text => IPAddress.TryParse(text, out var address) ? address : null);
+        var found = LocalNodeDetector.FindName(
+            [.. file.Nodes.Select(static node => (node.Name, node.Links))], host, [.. addresses.OfType<IPAddress>()]);
+        return found == request.Name ? file : throw HostSetup.CreateUnrecognizedError(request.Name);
     }
 
     private IReadOnlyList<LinkAddress> ChooseLinks(SettledCluster present, JoinRequest request)
