@@ -568,6 +568,22 @@ public sealed class ResourceTests
         Assert.Equal([new SetNodeStandbyRequest { Node = 2 }, new ConfirmNodeDownRequest { Node = 3 }], daemon.RecordedRequests);
     }
 
+    [Theory]
+    [InlineData("y\n", "", true, true)]
+    [InlineData("\n", "", true, false)]
+    [InlineData("", "--yes", false, true)]
+    [InlineData(null, "", false, true)]
+    public async Task Confirm_down_asks_only_at_a_terminal(string? typed, string option, bool asks, bool isConfirmed)
+    {
+        var daemon = CreateDaemon();
+        var setup = new MbrSetup(FakeConnector.ForDaemon(daemon)) { TerminalInput = typed, RedirectedInput = typed is null ? [] : null };
+
+        var run = await MbrRun.RunWithSetupAsync(setup, $"node confirm-down n3 --wait 0 {option}".Trim().Split(' '));
+
+        Assert.Equal(asks, run.Error.Contains("Has its host been powered off? [y/N]", StringComparison.Ordinal));
+        Assert.Equal((isConfirmed, isConfirmed), (run.ExitCode == 0, daemon.RecordedRequests.Count == 1));
+    }
+
     [Fact]
     public async Task Why_explains_the_placement_for_each_node_and_what_would_change_it()
     {

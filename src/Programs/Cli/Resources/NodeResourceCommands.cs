@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
 using Membership.Client;
+using Membership.Text;
 using Membership.V1;
 
 namespace Membership.Cli.Resources;
@@ -27,23 +28,33 @@ internal static class NodeResourceCommands
         "Confirm that a missing node is down, so that its exclusive resources can start elsewhere. "
         + "Use this only if the host has been powered off or rebooted since the time that mbr why shows for the resource. "
         + "A stopped daemon or a paused host is not enough. Any resource still running there will run twice (split brain).",
-        static (resources, node, token) => resources.ConfirmDownAsync(node, token), "is confirmed down");
+        static (resources, node, token) => resources.ConfirmDownAsync(node, token), "is confirmed down",
+        static node => $"If {node.Name} still runs, its resources will run twice. Has its host been powered off{DescribeReboot(node)}?");
 
     private static Command CreateChangeCommand(
         CliHost host,
         string commandName,
         string description,
         Func<ResourceClient, uint, CancellationToken, Task<ResourceTable>> change,
-        string resultText)
+        string resultText,
+        Func<ResourceNode, string>? question = null)
     {
         var name = new Argument<string>("NODE") { Description = "Node name or ID." };
         var wait = ResourceWaiter.CreateWaitOption();
-        return new Command(commandName, description) { name, wait }.WithDaemon(host, async (context, parse, cancellationToken) =>
+        var yes = new Option<bool>("--yes") { Description = "Do not ask. Without a terminal, or with --json, the command never asks." };
+        var command = new Command(commandName, description) { name, wait };
+        if (question is not null) command.Options.Add(yes);
+        return command.WithDaemon(host, async (context, parse, cancellationToken) =>
         {
             var timeout = ResourceWaiter.ReadTimeout(parse, wait);
             await using var daemon = await context.ConnectAsync(cancellationToken);
             var before = await ResourceTableReader.ReadAsync(context, daemon, cancellationToken);
-            var node = ResourceTableReader.FindNode(before, parse.GetRequiredValue(name)).Node;
+            var target = ResourceTableReader.FindNode(before, parse.GetRequiredValue(name));
+            var node = target.Node;
+
+            // The daemon refuses a member, so there is nothing to ask about.
+            if (question is not null && !target.Present && !parse.GetValue(yes) && Prompt.IsAvailable(context))
+                await Prompt.RequireConfirmationAsync(context, Escape.ForTerminal(question(target)), cancellationToken);
             var after = await context.WithinTimeoutAsync(
                 "changing the node", token => change(daemon.Resources, node, token), cancellationToken);
             var waiter = new ResourceWaiter(context, daemon, timeout);
@@ -77,10 +88,12 @@ internal static class NodeResourceCommands
     /// <summary>
     /// Spells out what the operator asserted with <c>confirm-down</c>. Returns an empty string if no resource was waiting for the node.
     /// </summary>
-    private static string DescribeConfirmation(ResourceNode node) => node.MissingSinceUnixMs == 0
+    private static string DescribeConfirmation(ResourceNode node) =>
+        node.MissingSinceUnixMs == 0 ? "" : $": you confirm that its host has been powered off{DescribeReboot(node)}";
+
+    private static string DescribeReboot(ResourceNode node) => node.MissingSinceUnixMs == 0
         ? ""
         : string.Create(
             CultureInfo.InvariantCulture,
-            $": you confirm that its host has been powered off or rebooted since "
-            + $"{DateTimeOffset.FromUnixTimeMilliseconds(node.MissingSinceUnixMs):yyyy-MM-dd HH:mm:ss} UTC");
+            $" or rebooted since {DateTimeOffset.FromUnixTimeMilliseconds(node.MissingSinceUnixMs):yyyy-MM-dd HH:mm:ss} UTC");
 }
