@@ -18,6 +18,9 @@ public readonly record struct LostService(string Name, bool NeedsOperator)
 {
     /// <summary>The resource would fail over only if fence devices work that have not been tested yet.</summary>
     public bool NeedsUntestedFencing { get; init; }
+
+    /// <summary>The resource's group has failed on the remaining nodes. The cluster would retry it there, which may succeed.</summary>
+    public bool NeedsRetry { get; init; }
 }
 
 /// <summary>A snapshot of the resource table for predictions. It is created on the ring thread and may be queried on any thread.</summary>
@@ -74,7 +77,11 @@ public sealed class Forecast
             let isServed = IsServed(entry) && AcceptsWrites(table, entry) && !AwaitsFaultyDisk(table, entry, quorum)
             where served.Contains(entry.Name) && (!isServed || untested.Contains(entry.Name))
             where entry.Spec.IsPrimaryRole || (entry.Spec.Replication is null && !servedClones.Contains(entry.Spec.ConfiguredName))
-            select new LostService(entry.Spec.ConfiguredName, NeedsOperator(entry)) { NeedsUntestedFencing = isServed };
+            select new LostService(entry.Spec.ConfiguredName, NeedsOperator(entry))
+            {
+                NeedsUntestedFencing = isServed,
+                NeedsRetry = !isServed && entry.Instance.FindHead().CollectGroup().Exists(each => table.State.Catalog[each].Wish.HasFailed),
+            };
         return [.. lost.DistinctBy(static service => service.Name)];
     }
 

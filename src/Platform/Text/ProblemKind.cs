@@ -90,11 +90,13 @@ public sealed record ProblemKind(string Name, IReadOnlyList<ProblemSeverity> Lev
         "Fix the cause, then run `mbr resource clear NAME`. Stop a service before you "
         + "[repair its data](resources.md#repair-a-service-on-a-disk).");
 
-    public static readonly ProblemKind ResourceStopped = Define("resource-stopped", [Note], Harm.None,
-        "An operator stopped a service.", "Run `mbr resource start NAME`.");
+    public static readonly ProblemKind ResourceStopped = Define("resource-stopped", [Note, Warning], Harm.Outage,
+        "the copy of {0}[ on {1}] is stopped",
+        "An operator stopped a service. This is a warning for a single copy of replicated data.", "Run `mbr resource start NAME`.");
 
-    public static readonly ProblemKind ResourceOnHold = Define("resource-held", [Note], Harm.None,
-        "An operator put a service on hold. The cluster neither moves nor restarts it.",
+    public static readonly ProblemKind ResourceOnHold = Define("resource-held", [Warning, Note], Harm.Outage,
+        "{0} is on hold and cannot fail over",
+        "An operator put a service on hold. The cluster neither moves nor restarts it. This is a warning while it runs.",
         "Run `mbr resource release NAME`.");
 
     public static readonly ProblemKind HeldResourceFaulty = Define("resource-held-faulty", [Warning], Harm.Outage,
@@ -256,7 +258,7 @@ public sealed record ProblemKind(string Name, IReadOnlyList<ProblemSeverity> Lev
     public static readonly ProblemKind FencingInProgress = Define("fence-running", [Warning], Harm.None,
         "{0} is being fenced",
         "A node is being fenced, or will be fenced after the grace or as soon as its movable resources have moved away.",
-        "No action is needed. `mbr fence on NODE` cancels an operator's fencing request.");
+        "Warn anyone who works on that host. `mbr fence on NODE` cancels an operator's fencing request.");
 
     public static readonly ProblemKind FencingLimitReached = Define("fence-limit", [Warning], Harm.Outage,
         "{0} has been fenced too often",
@@ -505,11 +507,13 @@ public sealed record ProblemKind(string Name, IReadOnlyList<ProblemSeverity> Lev
         + "states whether it would fail to restart.",
         "Run `mbr config check FILE` on that node. In a managed cluster, `mbr key rotate` replaces the key files.");
 
-    public static readonly ProblemKind ConfigurationNotApplied = Define("configuration", [Note], Harm.None,
+    public static readonly ProblemKind ConfigurationNotApplied = Define("configuration", [Note, Warning], Harm.Outage,
+        "the override of the {0} is still active",
         "A change is not active yet because the nodes' configuration files differ. Or a daemon has not reloaded its file since the "
-        + "file changed, or a managed node has a [pending edit](changes.md#pending-edits).",
+        + "file changed, or a managed node has a [pending edit](changes.md#pending-edits). This is a warning while an operator has "
+        + "[overridden the votes or the expected votes](quorum.md#changing-votes-at-runtime).",
         "Run `mbr config diff`. Then run `mbr config apply` on the node whose file is right, or see [pending "
-        + "changes](../recipes/manual-setup.md#pending-changes) in a manual setup.");
+        + "changes](../recipes/manual-setup.md#pending-changes) in a manual setup. The warning has the command that ends the override.");
 
     public static readonly ProblemKind BackupsDiffer = Define("backups-differ", [Warning, Critical], Harm.Outage,
         "the nodes were restored from different backups",

@@ -21,17 +21,55 @@ public sealed class StatusScreenTests
 
         Assert.Equal(0, run.ExitCode);
         Assert.Equal("""
+             web  ● HEALTHY   quorate 5/5 votes (need 3)   as of 0.0s ago, via n2
+               Any two nodes can fail, and everything goes on.
+
+             NODE  STATE   SINCE  VOTES  VERSION  LINK A    LINK B    GROUPS  NOTE
+             n1    member  3h12m  1      0.3.0    up 0.2ms  up 0.3ms  11
+             n2 *  member  3h12m  1      0.3.0    -         -         12      this node
+             n3    member  3h12m  1      0.3.0    up 0.2ms  up 0.3ms  13
+             n4    member  3h12m  1      0.3.0    up 0.2ms  up 0.3ms  14
+             n5    member  3h12m  1      0.3.0    up 0.2ms  up 0.3ms  15
+
+            """, run.Output);
+    }
+
+    [Fact]
+    public async Task Verbose_status_adds_the_view_and_the_rotation_time()
+    {
+        var run = await Run(SampleClusterStatuses.Healthy(), Terminal.Plain, "status", "--verbose");
+
+        Assert.StartsWith("""
              web  ● HEALTHY   quorate 5/5 votes (need 3)   view 42 (1.2a.9f3c51d0) for 3h12m   as of 0.0s ago, via n2
                Any two nodes can fail, and everything goes on.
 
              NODE  STATE   SINCE  VOTES  VERSION  LINK A    LINK B    RING us  GROUPS  NOTE
              n1    member  3h12m  1      0.3.0    up 0.2ms  up 0.3ms  -        11
              n2 *  member  3h12m  1      0.3.0    -         -         175      12      this node
-             n3    member  3h12m  1      0.3.0    up 0.2ms  up 0.3ms  -        13
-             n4    member  3h12m  1      0.3.0    up 0.2ms  up 0.3ms  -        14
-             n5    member  3h12m  1      0.3.0    up 0.2ms  up 0.3ms  -        15
+            """, run.Output, StringComparison.Ordinal);
+    }
 
-            """, run.Output);
+    [Fact]
+    public async Task Outage_is_named_in_the_first_line_and_changes_neither_the_state_nor_the_exit_code()
+    {
+        var status = SampleClusterStatuses.Degraded();
+        status.DownServices.Add(["db", "shop"]);
+
+        var (text, json) = (await Run(status, Terminal.Plain), await Run(status, Terminal.Plain, "status", "--json"));
+
+        Assert.StartsWith(" web  ✖ DOWN: db shop   quorate 4/5 votes (need 3)   as of", text.Output, StringComparison.Ordinal);
+        Assert.Equal((0, "degraded"), (text.ExitCode, json.Json.GetProperty("state").GetString()));
+        Assert.Equal("""["db","shop"]""", json.Json.GetProperty("down_services").GetRawText());
+    }
+
+    [Fact]
+    public async Task Advice_that_quotes_its_command_does_not_end_with_it()
+    {
+        var status = SampleClusterStatuses.Degraded();
+        var remedy = new Remedy { Text = "Run `start` on n3. If you cannot, run `confirm`", Command = "start", On = "n3" };
+        status.Problems[0].Outlook = new Outlook { Kind = OutlookKind.Needs, Remedies = { remedy } };
+
+        Assert.Contains($"next: {remedy.Text}\n", (await Run(status, Terminal.Plain)).Output, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -41,19 +79,19 @@ public sealed class StatusScreenTests
 
         Assert.Equal(0, run.ExitCode);
         Assert.Equal("""
-             web  ▲ DEGRADED   quorate 4/5 votes (need 3)   view 42 (1.2a.9f3c51d0) for 14s   as of 0.0s ago, via n2
+             web  ▲ DEGRADED   quorate 4/5 votes (need 3)   as of 0.0s ago, via n2
                Any one node can fail, and everything goes on.
              ▲ n3 was stopped and left the cluster. (for 14s)
                └ next: Start it · on n3: systemctl start membershipd
              ▲ Link B between n2 and n4 is down. (for 5.0s)
                └ next: Look at the cable, the switch and the interface
 
-             NODE  STATE        SINCE  VOTES  VERSION  LINK A    LINK B     RING us  GROUPS  NOTE
-             n1    member       14s    1      0.3.0    up 0.2ms  up 0.3ms   -        0
-             n2 *  member       14s    1      0.3.0    -         -          -        0       this node
-             n3    unreachable  14s    1      0.3.0    down 14s  down 14s   -        -
-             n4    member       14s    1      0.3.0    up 0.2ms  down 5.0s  -        0
-             n5    member       14s    1      0.3.0    up 0.2ms  up 0.3ms   -        0
+             NODE  STATE        SINCE  VOTES  VERSION  LINK A    LINK B     GROUPS  NOTE
+             n1    member       14s    1      0.3.0    up 0.2ms  up 0.3ms   0
+             n2 *  member       14s    1      0.3.0    -         -          0       this node
+             n3    unreachable  14s    1      0.3.0    down 14s  down 14s   -
+             n4    member       14s    1      0.3.0    up 0.2ms  down 5.0s  0
+             n5    member       14s    1      0.3.0    up 0.2ms  up 0.3ms   0
 
             """, run.Output);
     }
@@ -65,19 +103,19 @@ public sealed class StatusScreenTests
 
         Assert.Equal(2, run.ExitCode);
         Assert.Equal("""
-             web  ✖ NO QUORUM   2/5 votes (need 3)   view 42 (4.2a.9f3c51d0) for 14s   as of 0.0s ago, via n4
+             web  ✖ NO QUORUM   2/5 votes (need 3)   as of 0.0s ago, via n4
                Nothing is served here that could be lost.
              ✖ This side may not act: 2 of 5 votes, need 3. (for 14s)
                └ next: It goes on by itself as soon as enough nodes are back · mbr quorum status
              ● n1 cannot be reached: probably a network split, or these nodes are down. (for 14s)
                └ next: mbr link matrix
 
-             NODE  STATE        SINCE  VOTES  VERSION  LINK A    LINK B    RING us  GROUPS  NOTE
-             n1    unreachable  14s    1      0.3.0    down 14s  down 14s  -        -
-             n2    unreachable  14s    1      0.3.0    down 14s  down 14s  -        -
-             n3    unreachable  14s    1      0.3.0    down 14s  down 14s  -        -
-             n4 *  member       14s    1      0.3.0    -         -         -        0       this node
-             n5    member       14s    1      0.3.0    up 0.2ms  up 0.2ms  -        0
+             NODE  STATE        SINCE  VOTES  VERSION  LINK A    LINK B    GROUPS  NOTE
+             n1    unreachable  14s    1      0.3.0    down 14s  down 14s  -
+             n2    unreachable  14s    1      0.3.0    down 14s  down 14s  -
+             n3    unreachable  14s    1      0.3.0    down 14s  down 14s  -
+             n4 *  member       14s    1      0.3.0    -         -         0       this node
+             n5    member       14s    1      0.3.0    up 0.2ms  up 0.2ms  0
 
             """, run.Output);
     }

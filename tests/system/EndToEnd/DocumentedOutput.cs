@@ -3,8 +3,8 @@ using System.Text.RegularExpressions;
 namespace Membership.EndToEnd;
 
 /// <summary>
-/// Compares a command's output with the manual, apart from what varies between runs: the view number and ID, durations, whether the token
-/// rotation has been measured yet, column widths and notes about stalls on a busy host.
+/// Compares a command's output with the manual, apart from what varies between runs: durations, column widths and notes about
+/// stalls on a busy host.
 /// </summary>
 internal static partial class DocumentedOutput
 {
@@ -12,22 +12,15 @@ internal static partial class DocumentedOutput
 
     private static string Normalize(string screen)
     {
-        var text = View().Replace(StallNote().Replace(screen, ""), "view");
-        text = Rotation().Replace(Duration().Replace(text, "time"), " - ");
+        var text = Duration().Replace(StallNote().Replace(screen, ""), "time");
         return string.Join('\n', text.Trim().Split('\n').Select(static line => Spaces().Replace(line.Trim(), " ")));
     }
 
     [GeneratedRegex(@"^ ● .* stalled within the last minute .*\n", RegexOptions.Multiline)]
     private static partial Regex StallNote();
 
-    [GeneratedRegex(@"view \d+ \([0-9a-f.]+\)")]
-    private static partial Regex View();
-
     [GeneratedRegex(@"\b(\d+(\.\d+)?(ms|us|s|m|h))+\b")]
     private static partial Regex Duration();
-
-    [GeneratedRegex(@" \d{2,} ")]
-    private static partial Regex Rotation();
 
     [GeneratedRegex(" +")]
     private static partial Regex Spaces();

@@ -86,6 +86,19 @@ public sealed class DeadStandbyTests
     }
 
     [Fact]
+    public void Forecast_tells_an_earlier_failure_from_a_lack_of_nodes()
+    {
+        var cluster = FailoverTestCluster.CreateFormed(3, "front type=ip only=1,2 prefer=1");
+
+        cluster[1].CrashOnce("front", RunFailureKind.CheckFailed);
+        cluster.Settle();
+
+        Assert.Equal(
+            [new LostService("front", NeedsOperator: false) { NeedsRetry = true }],
+            cluster[1].Failover.Forecast!.Without([new NodeId(2)], cluster.CreateQuorumState(cluster[1], cluster[1].View)));
+    }
+
+    [Fact]
     public void Forecast_promises_no_failover_to_a_dead_standby()
     {
         var cluster = FailoverTestCluster.CreateFormed(3, "front type=ip only=1,2 prefer=1");

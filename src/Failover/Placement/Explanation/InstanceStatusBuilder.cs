@@ -177,6 +177,9 @@ internal sealed class InstanceStatusBuilder(
                 new(ReasonCodes.StopFailed, $"it failed to stop, and cannot start elsewhere until it has: {reason}"),
                 new Outlook.Needs(new Remedy(RemedyKind.RepairStop, node, name), new Remedy(RemedyKind.ConfirmStopped, node, name))),
             Trouble.Backup => new(ResourceState.Backup, node, new(ReasonCodes.ForeignMaster, reason), new Outlook.Idle()),
+            Trouble.DiskInUse when (entry.Activity.IsHeld ? entry : _stops.Pins.GetValueOrDefault(entry)) is { } held => Finding.Blocked(
+                new(ReasonCodes.DiskInUse, $"its retry on node {node} waits, because {reason}"),
+                new Outlook.Needs(new Remedy(RemedyKind.FreeDisk, node, name), Release(held))),
             Trouble.DiskInUse when entry.Record.RepairNode is null =>
                 new(ResourceState.Starting, node, new(ReasonCodes.DiskInUse, reason), outlooks.ForStart(entry, grant)),
             Trouble.DiskInUse => Finding.Blocked(

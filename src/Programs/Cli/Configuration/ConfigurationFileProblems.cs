@@ -13,7 +13,11 @@ internal static class ConfigurationFileProblems
 
     /// <summary>Returns the file problems that the per-node comparison in <paramref name="cluster"/> does not already show.</summary>
     public static IReadOnlyList<Problem> FindNotShownInDiff(ProblemList problems, GetConfigurationResponse cluster) =>
-        [.. problems.All.Where(problem => Kinds.Contains(ProblemList.GetKind(problem)) && !IsAlreadyShown(problem, cluster))];
+        [.. problems.All.Where(problem => IsAboutFile(problem) && !IsAlreadyShown(problem, cluster))];
+
+    // Votes that an operator has overridden differ from every file alike.
+    private static bool IsAboutFile(Problem problem) =>
+        Kinds.Contains(ProblemList.GetKind(problem)) && problem.Id is not ("configuration:votes" or "configuration:expected-votes");
 
     // A problem that names no node is about a pending change, which the unsettled cluster state already shows. A resources-differ problem
     // is redundant if the node's differences include the resources.

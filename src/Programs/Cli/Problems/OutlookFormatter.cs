@@ -13,7 +13,12 @@ internal static class OutlookFormatter
 
         // After a missed deadline, the first remedy is no longer an alternative to waiting.
         isFirst |= outlook.LeftMs < 0;
-        foreach (var remedy in outlook.Remedies) AddLine(remedy.Text, FormatCommand(remedy.Command, remedy.On));
+
+        // A text with several steps quotes its commands. One of them at its end would read as the last step.
+        foreach (var remedy in outlook.Remedies)
+            AddLine(
+                remedy.Text,
+                remedy.Text.Contains($"`{remedy.Command}`", StringComparison.Ordinal) ? "" : FormatCommand(remedy.Command, remedy.On));
 
         void AddLine(string text, string command)
         {

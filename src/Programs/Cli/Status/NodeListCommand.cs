@@ -14,7 +14,8 @@ internal static class NodeListCommand
                 var status = await context.ReadStatusAsync(daemon, cancellationToken);
                 context.WriteResult(
                     () => new NodeListJson(status.Nodes.Select(node => NodeJson.From(node, context.Socket))),
-                    () => new StatusScreen(context.Socket, host.Terminal).CreateNodeTable(status, status.Nodes).ToScreen(host.Terminal));
+                    () => new StatusScreen(context.Socket, host.Terminal) { IsVerbose = true }
+                        .CreateNodeTable(status, status.Nodes).ToScreen(host.Terminal));
                 return ExitCode.Ok;
             });
 }

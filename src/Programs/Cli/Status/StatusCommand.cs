@@ -27,12 +27,18 @@ internal static class StatusCommand
         {
             Description = "Redraw whenever the view, quorum, a resource or a problem changes. With --json, write one status per line.",
         };
+        var verbose = new Option<bool>("--verbose") { Description = "Also show the view and the token's rotation time." };
         command.Options.Add(watch);
+        command.Options.Add(verbose);
         return command.WithDaemon(host, async (context, parse, cancellationToken) =>
         {
             try
             {
-                return await (parse.GetValue(watch) ? WatchAsync(context, cancellationToken) : ShowOnceAsync(context, cancellationToken));
+                StatusScreen CreateScreen(Terminal terminal) => new(context.Socket, terminal) { IsVerbose = parse.GetValue(verbose) };
+
+                return await (parse.GetValue(watch)
+                    ? WatchAsync(context, CreateScreen, cancellationToken)
+                    : ShowOnceAsync(context, CreateScreen(context.Host.Terminal), cancellationToken));
             }
             catch (CliException error) when (error.Entry == ErrorCatalogue.SocketMissing && IsNewHost(context))
             {
@@ -49,7 +55,7 @@ internal static class StatusCommand
         && !facts.HasFile("/etc/membership/membership.yaml") && !facts.HasFile("/etc/membership/witness.yaml");
 
     // One timeout covers the connection and both calls, so that the user never waits for several timeouts in a row.
-    private static async Task<int> ShowOnceAsync(CommandContext context, CancellationToken cancellationToken)
+    private static async Task<int> ShowOnceAsync(CommandContext context, StatusScreen screen, CancellationToken cancellationToken)
     {
         var started = context.Host.Time.GetTimestamp();
         var (status, resources) = await context.WithinTimeoutAsync("reading the status", async token =>
@@ -59,12 +65,12 @@ internal static class StatusCommand
         }, cancellationToken);
         context.WriteResult(
             () => StatusJson.From(status, resources, context.Socket),
-            () => new StatusScreen(context.Socket, context.Host.Terminal)
-                .Draw(status, resources, context.Host.Time.GetElapsedTime(started), context.Host.Time.GetLocalNow()));
+            () => screen.Draw(status, resources, context.Host.Time.GetElapsedTime(started), context.Host.Time.GetLocalNow()));
         return status.Quorate ? ExitCode.Ok : ExitCode.NotQuorate;
     }
 
-    private static async Task<int> WatchAsync(CommandContext context, CancellationToken cancellationToken)
+    private static async Task<int> WatchAsync(
+        CommandContext context, Func<Terminal, StatusScreen> createScreen, CancellationToken cancellationToken)
     {
         var events = new Queue<string>();
         var problems = new ProblemChangeTracker();
@@ -88,7 +94,7 @@ internal static class StatusCommand
                     next = changes.NextAsync().IgnoreFailureIfAbandoned();
                 }
                 cancellationToken.ThrowIfCancellationRequested();
-                quorate = await RedrawAsync(context, daemon, events, problems, arrived || !context.Json, cancellationToken);
+                quorate = await RedrawAsync(context, daemon, createScreen, events, problems, arrived || !context.Json, cancellationToken);
             }
         }
         catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
@@ -109,6 +115,7 @@ internal static class StatusCommand
     private static async Task<bool> RedrawAsync(
         CommandContext context,
         MembershipClient daemon,
+        Func<Terminal, StatusScreen> createScreen,
         Queue<string> events,
         ProblemChangeTracker problems,
         bool forceRedraw,
@@ -129,7 +136,7 @@ internal static class StatusCommand
         }
         context.WriteResult(() => StatusJson.From(status, resources, context.Socket), () =>
         {
-            var screen = new StatusScreen(context.Socket, terminal)
+            var screen = createScreen(terminal)
                 .Draw(status, resources, context.Host.Time.GetElapsedTime(started), context.Host.Time.GetLocalNow());
             screen.AddLine();
             var keys = new Screen(terminal);

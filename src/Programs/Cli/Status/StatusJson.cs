@@ -12,7 +12,7 @@ internal sealed record StatusJson(
     IEnumerable<ResourceSummaryJson> Resources, IEnumerable<string> SectionDiffers, IEnumerable<string> KeeperMissing,
     IEnumerable<ProblemJson> Problems, string NextFailure, string RingState, string ConfigurationWaits, string WitnessTrouble,
     string UpgradeWaits, string Profile, bool FaultInjection, long TNs, IReadOnlyDictionary<string, long> Counters,
-    IReadOnlyDictionary<string, long> Dropped) : IJsonDocument
+    IReadOnlyDictionary<string, long> Dropped, IEnumerable<string> DownServices) : IJsonDocument
 {
     JsonTypeInfo IJsonDocument.TypeInfo => StatusJsonContext.Default.StatusJson;
 
@@ -30,7 +30,7 @@ internal sealed record StatusJson(
             table.Nodes.Where(static node => node.KeeperMissing).Select(static node => node.Name),
             Problems: ProblemList.FromStatus(status).All.Select(ProblemJson.From), status.NextFailure, status.RingState,
             status.ConfigurationWaits, status.WitnessTrouble, status.UpgradeWaits, status.Profile, status.FaultInjection, status.TNs,
-            JsonText.SortByKey(status.Counters), JsonText.SortByKey(status.Dropped));
+            JsonText.SortByKey(status.Counters), JsonText.SortByKey(status.Dropped), status.DownServices);
     }
 }
 

@@ -14,6 +14,9 @@ internal sealed class StatusScreen(string socket, Terminal terminal)
 {
     private readonly TerminalSymbols _symbols = TerminalSymbols.ForTerminal(terminal);
 
+    /// <summary>Whether to show the view and the token's rotation time, which matter only for a diagnosis of the ring.</summary>
+    public bool IsVerbose { get; init; }
+
     /// <summary>Draws <paramref name="status"/>, which was read <paramref name="age"/> before <paramref name="now"/>.</summary>
     public Screen Draw(GetStatusResponse status, ResourceTable resources, TimeSpan age, DateTimeOffset now)
     {
@@ -32,8 +35,9 @@ internal sealed class StatusScreen(string socket, Terminal terminal)
     {
         var links = nodes.SelectMany(static node => node.Links).Select(static link => link.Name)
             .Distinct().Order(StringComparer.Ordinal).ToList();
+        string[] ring = IsVerbose ? ["RING us"] : [];
         var table = new Table(
-            ["NODE", "STATE", "SINCE", "VOTES", "VERSION", .. links.Select(static link => $"LINK {link}"), "RING us", "GROUPS", "NOTE"]);
+            ["NODE", "STATE", "SINCE", "VOTES", "VERSION", .. links.Select(static link => $"LINK {link}"), .. ring, "GROUPS", "NOTE"]);
         foreach (var node in nodes)
             table.AddRow(CreateNodeRow(status, node, links));
         return table;
@@ -66,6 +70,8 @@ internal sealed class StatusScreen(string socket, Terminal terminal)
         var (symbol, label, tone) = KebabCaseEnumNames.Format(status.State, socket) switch
         {
             "healthy" => (_symbols.Dot, "HEALTHY", TextStyle.Good),
+            "degraded" when status.DownServices.Count > 0 =>
+                (_symbols.Cross, $"DOWN: {NameList.Format(status.DownServices)}", TextStyle.Bad),
             "degraded" => (_symbols.Triangle, "DEGRADED",
                 ProblemList.FromStatus(status).Visible.Any(static problem => problem.Level == ProblemLevel.Critical)
                     ? TextStyle.Bad
@@ -79,7 +85,7 @@ internal sealed class StatusScreen(string socket, Terminal terminal)
         screen.AddTruncatedLine(
             [new StyledSpan($" {status.Cluster}  "), new StyledSpan($"{symbol} {label}", tone)],
             [new StyledSpan($"   {quorum}")],
-            [new StyledSpan($"   {view}")],
+            IsVerbose ? [new StyledSpan($"   {view}")] : [],
             [
                 new StyledSpan(
                     $"   as of {DurationAndSizeText.FormatAge((long)age.TotalMilliseconds)} ago, via {status.NodeName}", TextStyle.Dim),
@@ -100,8 +106,9 @@ internal sealed class StatusScreen(string socket, Terminal terminal)
         foreach (var name in links)
             row.Add(node.Links.FirstOrDefault(link => link.Name == name) is { } link ? CreateLinkCell(link) : new StyledSpan("-"));
         // A node knows only its own token rotation time.
-        row.Add(new StyledSpan(
-            isSelf && status.Counters.GetValueOrDefault("rotation_ns") is > 0 and var rotation ? FormatInteger(rotation / 1000) : "-"));
+        if (IsVerbose)
+            row.Add(new StyledSpan(
+                isSelf && status.Counters.GetValueOrDefault("rotation_ns") is > 0 and var rotation ? FormatInteger(rotation / 1000) : "-"));
         row.Add(new StyledSpan(node.State == NodeState.Member ? FormatInteger(node.Groups) : "-"));
         row.Add(new StyledSpan(isSelf ? "this node" : ""));
         return row;

@@ -12,6 +12,9 @@ internal sealed class OutlookMapper(Func<NodeId, string> nameOf, Instant now)
 {
     public RemedyCatalogue Remedies { get; init; } = new(nameOf, [], static _ => null);
 
+    /// <summary>The absent nodes have never joined, so nothing suggests that their hosts are dead.</summary>
+    public bool IsFirstStart { get; init; }
+
     public V1.Outlook ToProto(Outlook outlook)
     {
         var mapped = new V1.Outlook
@@ -25,12 +28,15 @@ internal sealed class OutlookMapper(Func<NodeId, string> nameOf, Instant now)
             },
             Remedies = { outlook.Remedies.Select(Remedies.Describe) },
         };
+        var isForOperator = outlook is not Outlook.Until until || until.Deadline < now;
+        if (isForOperator && !IsFirstStart && new AbsentHostAdvice(Remedies, nameOf).Describe(outlook.Remedies) is { } bothCases)
+            mapped.Remedies[0].Text = bothCases;
         if (outlook is not Outlook.Until(var wait, var deadline)) return mapped;
         var left = deadline - now;
         var time = Units.FormatCoarsely(TimeSpan.FromSeconds(Math.Ceiling(left.Duration().TotalSeconds)));
         (mapped.Step, mapped.LeftMs) = (FormatCode(wait.Step), (long)left.TotalMilliseconds);
         mapped.Text = mapped.LeftMs >= 0
-            ? $"No action is needed yet: {Name(wait)} ends within {time}"
+            ? $"{Announce(wait)}: {Name(wait)} ends within {time}"
             : $"Overdue: {Name(wait)} should have ended {time} ago";
         if (mapped is { LeftMs: < 0, Remedies.Count: 0 }) mapped.Remedies.Add(ReadLog(wait));
         return mapped;
@@ -51,6 +57,15 @@ internal sealed class OutlookMapper(Func<NodeId, string> nameOf, Instant now)
             On = node,
         };
     }
+
+    /// <summary>Somebody may be working on a host that is about to lose power.</summary>
+    private string Announce(Wait wait) => wait switch
+    {
+        { Step: WaitStep.FencingDelay, Node: { } node } => $"{nameOf(node)} is about to be fenced, which cuts its power",
+        { Step: WaitStep.Fencing, Node: { } node } => $"{nameOf(node)} is being fenced, which cuts its power",
+        { Step: WaitStep.Watchdog, Node: { } node } => $"{nameOf(node)} is about to be reset, if it still runs",
+        _ => "No action is needed yet",
+    };
 
     private string Name(Wait wait)
     {

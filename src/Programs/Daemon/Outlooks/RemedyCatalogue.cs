@@ -23,6 +23,9 @@ internal sealed class RemedyCatalogue(
     /// <inheritdoc cref="FailoverState.Overridden"/>
     public IReadOnlyList<NodeId> Overridden { get; init; } = [];
 
+    /// <summary>The absent nodes for which a resource needs the proof that they are off.</summary>
+    public IReadOnlyList<NodeId> Awaited { get; init; } = [];
+
     private Dictionary<string, ResourceStatus> Resources => field ??= resources.ToDictionary(static each => each.Spec.Name);
 
     private ColocationGroups Groups => field ??= new ColocationGroups(resources);
@@ -136,6 +139,10 @@ internal sealed class RemedyCatalogue(
     /// <summary>Words the repair of a resource on the node that has its disk.</summary>
     public static string DescribeRepair(string? unit, string node) =>
         $"Fix the cause on {node}, where the disk stays{(unit is null ? "" : $" and `journalctl -n 20 -u {unit}` shows the error")}";
+
+    /// <summary>Quotes the commands for a node whose host does not return. Only a managed cluster can invite a replacement.</summary>
+    public static string DescribeRetirement(string node, bool isManaged) =>
+        $"{(isManaged ? $"`mbr node replace {node}` or " : "")}`mbr node remove {node}`";
 
     /// <summary>Returns the systemd unit of a resource, or null if it is of another type.</summary>
     public static string? FindUnit(ResourceStatus? resource) => resource?.Spec.FindSettings<SystemdSettings>()?.Unit;

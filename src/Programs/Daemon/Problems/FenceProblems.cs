@@ -85,11 +85,12 @@ internal static class FenceProblems
         if (machine.Executor is { } executor)
             return new Problem(
                 ProblemKind.FencingInProgress, name, $"{facts.NameOf(executor)} is fencing {name}.",
-                "No action is needed: blocked resources start on other nodes as soon as it is powered off.");
+                "Its host loses power now. Blocked resources start on other nodes as soon as it is off.");
         if (!machine.NeedsOperator && facts.Resources?.GetSecondsUntilFencing(machine.Node) is { } seconds)
             return new Problem(
                 ProblemKind.FencingInProgress, name, $"{name} will be fenced in {seconds}s unless it returns.",
-                $"No action is needed. If you know that {name} is powered off, a confirmation ends the wait.")
+                $"Its host then loses power, so warn anyone who works on it. Only if {name} is already powered off, a confirmation ends "
+                + "the wait.")
             { SuggestedCommand = $"mbr node confirm-down {name}" };
         if (!IsMissing(facts, machine.Node))
         {
@@ -97,7 +98,7 @@ internal static class FenceProblems
                 ? new Problem(
                     ProblemKind.FencingInProgress, name,
                     $"An operator requested fencing of {name}. It will be powered off once its movable resources have moved away.",
-                    "No action is needed, unless you want to cancel the request.")
+                    "Warn anyone who works on that host, or cancel the request.")
                 { SuggestedCommand = $"mbr fence on {name}" }
                 : null;
         }

@@ -66,7 +66,9 @@ internal sealed class NextFailureForecaster(RingHost host, TimeProvider time)
             .Select(static problem => problem.About).ToHashSet();
         var byDoubt = problems.Where(OutageProblems.IsOutage)
             .ToLookup(static problem => ProblemKind.ResourceUnknown.Matches(problem.Id), static problem => problem.About);
-        var outages = DescribeOutages(byDoubt[false]) ?? DescribeOutages(byDoubt[true], isCertain: false);
+        var notServing = byDoubt[false].ToHashSet();
+        var outages = DescribeOutages(SelectReached(resources, notServing))
+            ?? DescribeOutages(SelectReached(resources, [.. byDoubt[true]]), isCertain: false);
         var fallback = last?.Quorum == quorum && last.NotReadyCount == notReadyCount && last.Outages == outages ? last.Text : "";
         var failingNodes = quorum.View.Members.Select(static member => member.Node)
             .Where(node => diskFullNodes.Contains(facts.NameOf(node)))
@@ -106,7 +108,8 @@ internal sealed class NextFailureForecaster(RingHost host, TimeProvider time)
                 static ring => (ring.Node.LastQuorumDecisionInput, ring.Node.FailoverForecast), cancellation);
             var startedAt = Stopwatch.GetTimestamp();
             var sentence = ComputeForecastText(
-                quorum, quorumInput, forecast, facts.NameOf, facts.Configuration.Quorum.Witness is not null, failingNodes, outages);
+                quorum, quorumInput, forecast, facts.NameOf, facts.Configuration.Quorum.Witness is not null, failingNodes, outages,
+                notServing);
             (_cachedForecast, _finishedAt, _lastDuration) =
                 (now with { Text = sentence }, time.GetTimestamp(), Stopwatch.GetElapsedTime(startedAt));
             return sentence;
@@ -121,6 +124,7 @@ internal sealed class NextFailureForecaster(RingHost host, TimeProvider time)
     /// <param name="hasWitness">True if the cluster has a witness, whose failure is then simulated too.</param>
     /// <param name="failingNodes">The members that will stop at the next cluster change, whichever node fails.</param>
     /// <param name="outages">The result of <see cref="DescribeOutages"/>. It replaces the promise of tolerance.</param>
+    /// <param name="notServing">The resources that have an outage now, so that no failure can take them down.</param>
     public static string ComputeForecastText(
         QuorumState quorum,
         QuorumInput quorumInput,
@@ -128,7 +132,8 @@ internal sealed class NextFailureForecaster(RingHost host, TimeProvider time)
         Func<NodeId, string> nameOf,
         bool hasWitness,
         IReadOnlyCollection<NodeId> failingNodes,
-        string? outages = null)
+        string? outages = null,
+        IReadOnlySet<string>? notServing = null)
     {
         if (quorum.IsFirstStart) return "Nothing runs until all nodes have joined for the first time.";
         if (!quorum.IsQuorate) return "This partition already has no quorum, so another failure would change nothing.";
@@ -136,7 +141,7 @@ internal sealed class NextFailureForecaster(RingHost host, TimeProvider time)
         List<(string Who, string What)> losses =
         [
             .. quorumInput.Present.Select(
-                node => (nameOf(node.Node), DescribeImpact(quorum, quorumInput, forecast, [node.Node, .. failingNodes]))),
+                node => (nameOf(node.Node), DescribeImpact(quorum, quorumInput, forecast, [node.Node, .. failingNodes], notServing))),
         ];
         if (hasWitness)
             losses.Add(("the witness", QuorumRule.IsQuorate(quorumInput with { IsWitnessGranted = false }) ? "" : "quorum is lost"));
@@ -146,7 +151,7 @@ internal sealed class NextFailureForecaster(RingHost host, TimeProvider time)
             if (outages is not null) return outages;
             var tolerance = FailureTolerance.Measure(
                 quorum, quorumInput, forecast?.Owners ?? [], failingNodes,
-                lost => DescribeImpact(quorum, quorumInput, forecast, lost).Length == 0);
+                lost => DescribeImpact(quorum, quorumInput, forecast, lost, notServing).Length == 0);
             return DescribeTolerance(tolerance, hasWitness);
         }
 
@@ -165,6 +170,11 @@ internal sealed class NextFailureForecaster(RingHost host, TimeProvider time)
             : $"{subject} {(names.Count == 1 ? "is" : "are")} not serving.";
     }
 
+    private static IEnumerable<string> SelectReached(IReadOnlyList<ResourceStatus> resources, HashSet<string> names) => names.Count == 0
+        ? []
+        : ReachedServices.Select(resources.Select(static each => each.Spec), spec => names.Contains(spec.Name))
+            .Select(static each => each.Spec.Name);
+
     private static string DescribeTolerance(FailureTolerance tolerance, bool hasWitness)
     {
         var nodes = tolerance.ForServices == 1 ? "one node" : $"{tolerance.ForServices} nodes";
@@ -172,7 +182,8 @@ internal sealed class NextFailureForecaster(RingHost host, TimeProvider time)
         return $"The cluster tolerates the failure of any {nodes}{(hasWitness ? " or the witness" : "")}{quorum}.";
     }
 
-    private static string DescribeImpact(QuorumState quorum, QuorumInput quorumInput, Forecast? forecast, IReadOnlyCollection<NodeId> lost)
+    private static string DescribeImpact(
+        QuorumState quorum, QuorumInput quorumInput, Forecast? forecast, IReadOnlyCollection<NodeId> lost, IReadOnlySet<string>? notServing)
     {
         var survivors = quorumInput.WithoutMembers(lost);
         if (!QuorumRule.IsQuorate(survivors)) return "quorum is lost";
@@ -186,16 +197,19 @@ internal sealed class NextFailureForecaster(RingHost host, TimeProvider time)
             Conditions = decision.Conditions,
             Members = [.. quorum.Members.Select(member => lost.Contains(member.Node) ? member with { IsPresent = false } : member)],
         };
-        var services = forecast.Without(lost, after);
+        var services = forecast.Without(lost, after).Where(service => notServing?.Contains(service.Name) != true).ToList();
         const string Untested = "on fence devices that have not been tested yet";
+        const string Retry = "on a retry on a node with earlier failures";
         string[] parts =
         [
             FormatClause(
                 services.Where(static service => service.NeedsOperator), "is blocked until an operator acts",
                 "are blocked until an operator acts"),
             FormatClause(
-                services.Where(static service => !service.NeedsOperator && !service.NeedsUntestedFencing), "has no node to run on",
-                "have no node to run on"),
+                services.Where(static service => service is { NeedsOperator: false, NeedsUntestedFencing: false, NeedsRetry: false }),
+                "has no node to run on", "have no node to run on"),
+            FormatClause(
+                services.Where(static service => service.NeedsRetry && !service.NeedsOperator), $"depends {Retry}", $"depend {Retry}"),
             FormatClause(services.Where(static service => service.NeedsUntestedFencing), $"depends {Untested}", $"depend {Untested}"),
         ];
         return string.Join(", and ", parts.Where(static part => part.Length > 0));

@@ -34,6 +34,8 @@ internal static class OutageProblems
         var (outlooks, groups) = (known.CreateOutlookMapper(facts.NameOf), new ColocationGroups(state.Resources));
         var byName = state.Resources.ToDictionary(static resource => resource.Spec.Name);
         Dictionary<object, string> firstByCause = [];
+        var reached = ReachedServices.Select(state.Resources.Select(static each => each.Spec), spec => byName[spec.Name].IsOut)
+            .ToDictionary(static each => each.Spec.Name, static each => (ReachedServices.Role?)each.Role);
         foreach (var current in state.Resources.Where(static resource => resource.IsOut))
         {
             var (resource, root) = (current, current.RootCause is { } name ? byName[name] : current);
@@ -49,6 +51,7 @@ internal static class OutageProblems
                 Duration = problem.Kind == ProblemKind.ResourceDown && problem.Level == ProblemLevel.Critical
                     ? facts.Services.GetValueOrDefault(current.Spec.Name)?.DownFor
                     : null,
+                ReachedAs = reached.GetValueOrDefault(current.Spec.Name),
                 ListedAfter = resource.Outlook is Outlook.Until { Wait.Step: WaitStep.Probe } ? ProbeWaitListedAfter : TimeSpan.Zero,
             };
         }
@@ -113,7 +116,8 @@ internal static class OutageProblems
         Problem Create(ProblemKind kind, string text) => new(kind, name, $"{text}.", "");
     }
 
-    private static bool MayBeServedByPeer(ProblemFacts facts, ResourceStatus resource) =>
+    /// <summary>Returns true for an address that the other half of a partitioned pair probably serves.</summary>
+    public static bool MayBeServedByPeer(ProblemFacts facts, ResourceStatus resource) =>
         resource is { Spec.ServesBothPartitions: true, Failures: [{ Value.Kind: RunFailureKind.AddressInUse }] }
         && facts.Resources!.State.Members.Count == 1;
 

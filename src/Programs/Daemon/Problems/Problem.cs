@@ -50,6 +50,9 @@ internal sealed record Problem(ProblemKind Kind, string Subject, ProblemLevel Le
     /// <summary>For an outage, the resource at the end of the chain for which the subject waits, or else the subject.</summary>
     public string? WaitsFor { get; init; }
 
+    /// <summary>For an outage, how users reach the subject. Null if another resource of its group stands for it.</summary>
+    public ReachedServices.Role? ReachedAs { get; init; }
+
     /// <summary>The id of a more precise diagnosis that replaces this problem if another member reports it, or null.</summary>
     public string? SupersededBy { get; init; }
 
@@ -69,8 +72,8 @@ internal sealed record Problem(ProblemKind Kind, string Subject, ProblemLevel Le
         var suggested = outlook is { Kind: OutlookKind.Until, LeftMs: >= 0 } ? null : outlook.Remedies
             .Where(static each => each is { Command.Length: > 0, Code: not ("lose-writes" or "override-quorum" or "cancel-wait-for-all") })
             .MinBy(static each => each.Code == "bring-back");
-        var steps = outlook.Remedies.Select(
-            each => ReferenceEquals(each, suggested) && outlook.Remedies.Count == 1 ? each.Text : RemedyText.Format(each));
+        var steps = outlook.Remedies.Where((each, index) => index == 0 || !RemedyText.Quotes(outlook.Remedies[0].Text, each.Command))
+            .Select(each => ReferenceEquals(each, suggested) && outlook.Remedies.Count == 1 ? each.Text : RemedyText.Format(each));
         return this with
         {
             Outlook = outlook,

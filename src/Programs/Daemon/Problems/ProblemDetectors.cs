@@ -6,6 +6,7 @@ internal static class ProblemDetectors
     private static readonly Func<ProblemFacts, IEnumerable<Problem>>[] Detectors =
     [
         QuorumProblems.Detect,
+        OverrideProblems.Detect,
         IdentityProblems.Detect,
         NodeProblems.Detect,
         ConnectivityProblems.Detect,

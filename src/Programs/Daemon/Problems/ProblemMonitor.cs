@@ -49,7 +49,8 @@ internal sealed class ProblemMonitor(
         var problems = registry.RebuildProblemList(ProblemDetectors.DetectAll(facts));
         return new StatusInputs(
             facts.Ring, facts.IsFresh, registry.ListMerged(),
-            await _forecaster.GetForecastAsync(facts, problems, isRequested: true, cancellationToken));
+            await _forecaster.GetForecastAsync(facts, problems, isRequested: true, cancellationToken))
+        { DownServices = DownServices.Find(facts, problems) };
     }
 
     /// <summary>Returns the current problems with a separate note for each node, as metrics and health checks need them.</summary>

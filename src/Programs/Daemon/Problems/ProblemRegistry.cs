@@ -18,8 +18,7 @@ internal sealed class ProblemRegistry(NodeId self, TimeProvider time, MemberRepo
     private readonly Lock _gate = new();
     private readonly Dictionary<string, long> _firstSeenAtById = [];   // by problem id: when this node first detected it
     private IReadOnlyList<V1.Problem> _problems = [];   // copy-on-write: a published list is never modified
-    private Dictionary<string, string> _rootCauses = [];   // by problem id; replaced together with the list
-    private Dictionary<string, string> _waitChains = [];   // likewise; equal for the outages that are hidden together
+    private Dictionary<string, Problem> _detected = [];   // by problem id; replaced together with the list
     private volatile IReadOnlyList<V1.Problem> _published = [];
     private bool _hasChanged;
     private int _changeCount;
@@ -72,7 +71,7 @@ internal sealed class ProblemRegistry(NodeId self, TimeProvider time, MemberRepo
     {
         lock (_gate)
         {
-            var related = _problems.Where(each => _waitChains.GetValueOrDefault(each.Id) == _waitChains.GetValueOrDefault(id)).ToList();
+            var related = _problems.Where(each => FindWaitChain(each.Id) == FindWaitChain(id)).ToList();
             var listed = Merge(related).Concat(related).FirstOrDefault(each => each.Id == id);
             if (listed?.Clone() is not { } found) return null;
             HashSet<string> ids = [id, .. found.MergedIds];
@@ -110,16 +109,13 @@ internal sealed class ProblemRegistry(NodeId self, TimeProvider time, MemberRepo
             foreach (var resolved in _firstSeenAtById.Keys.Where(id => !all.ContainsKey(id)).ToList()) _firstSeenAtById.Remove(resolved);
             RemoveBriefProblems(all, detected);
             RemoveSupersededProblems(all, detected);
-            _rootCauses = detected.Where(static problem => problem.RootCause is not null)
-                .ToDictionary(static problem => problem.Id, static problem => problem.RootCause ?? "");
-            _waitChains = detected.Where(static problem => problem.WaitsFor is not null)
-                .ToDictionary(static problem => problem.Id, static problem => problem.Kind.FormatId(problem.WaitsFor ?? ""));
+            _detected = detected.ToDictionary(static problem => problem.Id);
             Hidden.RemoveExpired(now);
             foreach (var (id, candidate) in all) candidate.Problem.HiddenMs = (long)Hidden.GetRemainingTime(id, now).TotalMilliseconds;
             Volatile.Write(ref _problems, [.. all.Values.Select(static candidate => candidate.Problem)
                 .OrderBy(static problem => problem.HiddenMs > 0)
                 .ThenByDescending(static problem => problem.Level)
-                .ThenByDescending(static problem => problem.Outlook is { Kind: OutlookKind.Until or OutlookKind.Needs })
+                .ThenByDescending(static problem => problem.Outlook is { Kind: not OutlookKind.Serving })
                 .ThenByDescending(static problem => problem.SinceMs)
                 .ThenBy(static problem => problem.Id, StringComparer.Ordinal)]);
             return _problems;
@@ -143,7 +139,11 @@ internal sealed class ProblemRegistry(NodeId self, TimeProvider time, MemberRepo
     }
 
     private IReadOnlyList<V1.Problem> Merge(IReadOnlyList<V1.Problem> problems) =>
-        NoteMerger.Merge(OutageMerger.Merge(problems, _rootCauses));
+        NoteMerger.Merge(OutageMerger.Merge(problems, _detected));
+
+    /// <summary>Returns a key that is equal for the outages that are hidden together, or null for any other problem.</summary>
+    private string? FindWaitChain(string id) =>
+        _detected.GetValueOrDefault(id) is { WaitsFor: { } awaited } problem ? problem.Kind.FormatId(awaited) : null;
 
     /// <summary>Removes the problems that have not lasted long enough yet, and schedules another evaluation for them.</summary>
     private void RemoveBriefProblems(Dictionary<string, ProblemCandidate> all, IEnumerable<Problem> detected)

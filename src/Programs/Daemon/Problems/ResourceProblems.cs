@@ -2,6 +2,7 @@ using Membership.Daemon.Outlooks;
 using Membership.Failover;
 using Membership.Quorum;
 using Membership.Requests;
+using ProblemLevel = Membership.V1.ProblemLevel;
 
 namespace Membership.Daemon.Problems;
 
@@ -18,7 +19,7 @@ internal static class ResourceProblems
             each is not { Code: ReasonCodes.NodeUnavailable, State: ResourceState.Stopped or ResourceState.Unknown }))
         {
             if (resource.IsHeld) yield return DescribeHold(resource, groups, outlooks.Remedies);
-            if (DetectStop(facts, resource) is { } stop) yield return stop;
+            if (DetectStop(facts, state, resource) is { } stop) yield return stop;
             if (FailureProblems.Detect(facts, resource) is { } failures) yield return failures;
             if (DetectUnmanagedInstance(facts, resource, outlooks.Remedies) is { } unmanaged) yield return unmanaged;
             if (DetectPin(facts, state, resource, outlooks) is { } pin) yield return pin;
@@ -32,8 +33,12 @@ internal static class ResourceProblems
     private static Problem DescribeHold(ResourceStatus resource, ColocationGroups groups, RemedyCatalogue remedies)
     {
         var name = resource.Spec.Name;
+
+        // One that does not run has a problem of its own, or is meant to be stopped.
+        var level = resource is { State: ResourceState.Running, IsStopped: false } ? ProblemLevel.Warning : ProblemLevel.Note;
         return new Problem(
-            ProblemKind.ResourceOnHold, name, $"{name} was put on hold by an operator. The cluster neither moves nor restarts it.",
+            ProblemKind.ResourceOnHold, name, level,
+            $"{name} was put on hold by an operator. The cluster neither moves nor restarts it, so it cannot fail over.",
             "Release the hold to let the cluster manage it again.")
         {
             SuggestedCommand = remedies.Describe(new Remedy(RemedyKind.Release, Resource: name)).Command,
@@ -41,7 +46,7 @@ internal static class ResourceProblems
         };
     }
 
-    private static Problem? DetectStop(ProblemFacts facts, ResourceStatus resource)
+    private static Problem? DetectStop(ProblemFacts facts, FailoverState state, ResourceStatus resource)
     {
         var name = resource.Spec.Name;
         return resource switch
@@ -50,6 +55,11 @@ internal static class ResourceProblems
                 ProblemKind.ResourceStopped, name, $"{name} was stopped by an operator, but runs on {facts.NameOf(node)} during its hold.",
                 "Release the hold to let the cluster stop it.")
             { SuggestedCommand = $"mbr resource release {name}" },
+            { IsStopped: true, State: ResourceState.Stopped, Spec: { Replication: not null, CopyOf: { } role } }
+                when state.Resources.Any(each => each.Spec.Name == role && !each.IsStopped) => new Problem(
+                    ProblemKind.ResourceStopped, name, ProblemLevel.Warning,
+                    $"{name} was stopped by an operator, so {role} runs with one copy less.", "Start it again once it is repaired.")
+                { SuggestedCommand = $"mbr resource start {name}" },
             { IsStopped: true, State: not (ResourceState.Stopping or ResourceState.Unknown) } =>
                 new Problem(ProblemKind.ResourceStopped, name, $"{name} was stopped by an operator.", "Start it again when it is needed.")
                 { SuggestedCommand = $"mbr resource start {name}" },

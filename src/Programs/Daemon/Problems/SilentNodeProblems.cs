@@ -1,3 +1,4 @@
+using Membership.Daemon.Outlooks;
 using Membership.Daemon.Views;
 
 namespace Membership.Daemon.Problems;
@@ -77,18 +78,19 @@ internal static class SilentNodeProblems
     private static Problem CreateSingleNodeProblem(ProblemFacts facts, RingSnapshot ring, int position)
     {
         var node = ring.Configuration.Nodes[position].Name;
-        var problem = HostResponds(ring, position) ? CreateFrozenProblem(facts, ring, node) : CreateLostProblem(ring, node);
+        var problem = HostResponds(ring, position) ? CreateFrozenProblem(facts, ring, node) : CreateLostProblem(facts, ring, node);
         return problem with { Duration = GetSilence(ring, position) };
     }
 
-    private static Problem CreateLostProblem(RingSnapshot ring, string node)
+    private static Problem CreateLostProblem(ProblemFacts facts, RingSnapshot ring, string node)
     {
         var cause = ring.NodeStates.Count == 2
             ? "its daemon or host is down, or the link between the two nodes has failed"
             : "probably the host is down or disconnected from the network";
         return new Problem(
             ProblemKind.NodeLost, node, $"{node} is unreachable: {cause}.",
-            $"Check the power of {node}, then its network cables and firewall. If the host is up, run `mbr doctor` on it.")
+            $"Check the power of {node}, then its network cables and firewall. If the host is up, run `mbr doctor` on it. If it is lost "
+            + $"for good, power it off, and then run {RemedyCatalogue.DescribeRetirement(node, facts.IsManaged)}.")
         {
             // Only the ring neighbours of a node have a tripwire to it, so another member may know better.
             SupersededBy = ProblemKind.NodeFrozen.FormatId(node),

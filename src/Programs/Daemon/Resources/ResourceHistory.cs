@@ -41,7 +41,14 @@ internal sealed record ResourceSnapshot(FailoverState State, ulong Revision, lon
     }
 
     public OutlookMapper CreateOutlookMapper(Func<NodeId, string> nameOf) =>
-        new(nameOf, Now) { Remedies = new RemedyCatalogue(nameOf, State.Resources, GetMissingSince) { Overridden = State.Overridden } };
+        new(nameOf, Now)
+        {
+            Remedies = new RemedyCatalogue(nameOf, State.Resources, GetMissingSince)
+            {
+                Overridden = State.Overridden,
+                Awaited = [.. State.Awaited.Select(static absence => absence.Node)],
+            },
+        };
 
     /// <summary>Returns the whole seconds, rounded up, until an instant of the state; null if it has passed.</summary>
     public long? GetSecondsUntil(Instant instant) => (instant - Now).TotalSeconds is > 0 and var left ? (long)Math.Ceiling(left) : null;

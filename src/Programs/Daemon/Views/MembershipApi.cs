@@ -73,10 +73,12 @@ internal sealed class MembershipApi(
     /// <exception cref="RingStoppedException">The ring thread has stopped.</exception>
     public async Task<Proto.GetStatusResponse> BuildStatusAsync(CancellationToken cancellationToken)
     {
-        var (ring, isFresh, problems, nextFailure) = await getStatusInputs(cancellationToken);
+        var inputs = await getStatusInputs(cancellationToken);
+        var (ring, isFresh, problems, nextFailure) = inputs;
         var response = statusBuilder.Build(
             ring, isFresh, quorumHistory.Current, problems, host.Clock.Now, host.Clock.ToMonotonicNanoseconds(host.Clock.Now));
         response.NextFailure = nextFailure;
+        if (response.State == Proto.ClusterState.Degraded) response.DownServices.Add(inputs.DownServices);
         response.Counters["watch_streams"] = _watches.OpenCount;
         response.Counters["multicast_streams"] = _multicasts.OpenCount;
         response.Counters["log_position"] = log.LastPosition;

@@ -52,7 +52,8 @@ internal sealed class QuorumProtoMapper(
         var votesBy = witness?.Invoke() is { Connected: true } session
             ? now + TimeSpan.FromMilliseconds(session.VotesInMs)
             : (Instant?)null;
-        return new OutlookMapper(GetDisplayName, now).ToProto(QuorumOutlook.Find(state, votesBy, now));
+        return new OutlookMapper(GetDisplayName, now) { IsFirstStart = state.IsFirstStart }
+            .ToProto(QuorumOutlook.Find(state, votesBy, now));
     }
 
     private static void AddLeaseTimes(Proto.Quorum quorum, QuorumLease lease, long origin)

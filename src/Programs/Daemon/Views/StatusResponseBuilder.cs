@@ -18,7 +18,11 @@ internal sealed record DaemonIdentity(
 /// <param name="IsFresh">False if the ring thread did not respond in time.</param>
 /// <param name="Problems">The current problems, most severe first.</param>
 /// <param name="NextFailure">One sentence that describes the impact of the next failure. Empty if that is not known yet.</param>
-internal sealed record StatusInputs(RingSnapshot? Ring, bool IsFresh, IReadOnlyList<Proto.Problem> Problems, string NextFailure);
+internal sealed record StatusInputs(RingSnapshot? Ring, bool IsFresh, IReadOnlyList<Proto.Problem> Problems, string NextFailure)
+{
+    /// <summary>The wanted services that are not serving, as users know them.</summary>
+    public IReadOnlyList<string> DownServices { get; init; } = [];
+}
 
 /// <summary>Builds the GetStatus response from a snapshot of the ring. Has no side effects.</summary>
 internal sealed class StatusResponseBuilder(DaemonIdentity identity, ViewProtoMapper protoViews, QuorumProtoMapper protoQuorum)

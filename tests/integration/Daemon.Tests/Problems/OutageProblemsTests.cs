@@ -9,7 +9,7 @@ namespace Membership.Daemon.Tests.Problems;
 /// <summary>Tests how the outages of the real resource table are shown.</summary>
 public sealed class OutageProblemsTests
 {
-    private const string Group = "data exclusive prefer=1; db exclusive with=data; ip with=db";
+    private const string Group = "data exclusive device=/dev/a:/a prefer=1; db exclusive unit=db with=data; ip type=ip with=db";
 
     [Fact]
     public void Group_that_waits_for_a_lost_node_is_shown_once_and_keeps_each_id()
@@ -22,7 +22,8 @@ public sealed class OutageProblemsTests
 
         var shown = Assert.Single(problems, static problem => problem.ShownWith.Length == 0);
         Assert.Equal(["resource-down:data", "resource-down:db", "resource-down:ip"], problems.Select(static problem => problem.Id));
-        Assert.EndsWith("This also affects db and ip.", shown.Text, StringComparison.Ordinal);
+        Assert.StartsWith("db is not serving. data is blocked: ", shown.Text, StringComparison.Ordinal);
+        Assert.EndsWith("This also affects ip.", shown.Text, StringComparison.Ordinal);
         Assert.Equal(["bring-back", "confirm-down"], shown.Outlook.Remedies.Select(static remedy => remedy.Code));
         Assert.Equal("mbr node confirm-down n1", shown.Command);
     }
@@ -109,6 +110,23 @@ public sealed class OutageProblemsTests
 
         Assert.Equal(["resource-held-faulty:data", "resource-held:data"], shown.Select(static problem => problem.Id));
         Assert.All(shown, static problem => Assert.Equal("mbr resource release data --group", problem.Command));
+    }
+
+    [Fact]
+    public void Hold_is_listed_after_an_outage_of_its_group_and_apart_from_it()
+    {
+        var lab = FailoverTestCluster.CreateFormed(3, "data prefer=1; web unit=web with=data; ip with=web");
+        lab.RunForSeconds(15);
+        lab.ActOnResource("ip", ResourceAction.Hold);
+        lab.ActOnResource("data", ResourceAction.Hold);
+        lab[1].StopByHand("data");
+        lab.Settle();
+
+        var problems = List(lab);
+
+        Assert.Equal(ProblemLevel.Warning, problems.Single(static problem => problem.Id == "resource-held:ip").Level);
+        Assert.Equal("resource-held-faulty:data", problems[0].Id);
+        Assert.All(problems, static problem => Assert.Empty(problem.ShownWith));
     }
 
     [Theory]

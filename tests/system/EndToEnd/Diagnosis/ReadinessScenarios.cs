@@ -35,7 +35,7 @@ internal static class ReadinessScenarios
             ExpectsOutage = true,
             CheckWhileReported = static hosts =>
             {
-                AssertOutput(hosts, "mbr status", 0, "DEGRADED");
+                AssertOutput(hosts, "mbr status", 0, "DOWN: web ");
                 AssertOutput(hosts, "mbr check problems", 7, "web: it is on hold and has stopped");
             },
         },

@@ -130,6 +130,48 @@ public sealed class JoinTests(ITestOutputHelper output) : IDisposable
     }
 
     [LabFact]
+    public async Task Pair_that_was_recovered_by_its_first_advice_warns_until_it_can_fail_over_again()
+    {
+        await _lab.InitAsync();
+        await _lab.AddAsync("n2");
+        await _lab.AddAsync(Witness, "--witness");
+        _lab.Run("n1", "mbr resource add db process command=[/usr/bin/sleep,600] exclusive=true prefer=[n2,n1] --yes");
+        _lab.PowerOff(Witness);
+        _lab.PowerOff("n2");
+
+        await _lab.WaitForOutputAsync("n1", "status", "Only then run `mbr quorum set-expected 1`, then `mbr node confirm-down n2`");
+        _lab.Run("n1", "mbr quorum set-expected 1 --timeout 30s && mbr node confirm-down n2 --timeout 30s");
+        await _lab.WaitForOutputAsync("n1", "resource show db", "running on n1");
+        await _lab.WaitForOutputAsync("n1", "status", "`mbr node replace n2`");
+        _lab.PowerOn(Witness);
+        await _lab.WaitForVotesAsync("n1", 3, 3);
+        var replace = _lab.Mbr("n1", "node", "replace", "n2", "--yes", "--port", "0");
+        await _lab.Mbr("n3", "cluster", "join", await replace.WaitForLineAsync("mbr1_"), "--name", "n2").ExpectExitAsync();
+        await replace.ExpectExitAsync();
+
+        await _lab.WaitForVotesAsync("n3", 4, 4);
+        await _lab.Mbr("n3", "check", "problems").ExpectExitAsync(7, "n1 has 2 instead of 1");
+        _lab.Run("n3", "eval \"$(mbr problem list --json | jq -er '.problems[] | select(.id == \"configuration:votes\").command')\"");
+        await _lab.WaitUntilAsync("n3", "mbr check problems");
+        _lab.PowerOff("n1");
+        await _lab.WaitForVotesAsync("n3", 2, 3);
+    }
+
+    [LabFact]
+    public async Task Join_that_is_refused_for_its_host_name_adds_no_node()
+    {
+        await _lab.InitAsync();
+        await _lab.AddAsync("n2");
+        var (before, (_, token)) = (_lab.ReadConfiguration("n1"), await _lab.InviteAsync("n1"));
+
+        var (code, _, error) = _lab.Execute("n3", $"unshare --uts sh -c 'hostname n2; mbr cluster join {token} --name n3'");
+
+        Assert.True(code != 0 && error.Contains("would not recognize its host as n3", StringComparison.Ordinal), error);
+        Assert.Equal(before, _lab.ReadConfiguration("n1"));
+        await _lab.CompleteJoinAsync("n3", token);
+    }
+
+    [LabFact]
     public async Task Invited_witness_gets_no_secret_and_keeps_a_pair_quorate_after_a_key_rotation()
     {
         await _lab.InitAsync();
