@@ -331,7 +331,7 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceHistory resourceStat
                 Name = resource.Spec.Name,
                 From = from?.Value ?? 0,
                 To = resource.Owner?.Value ?? 0,
-                Reason = node.QuorumFormatter.Format(restart?.Text ?? resource.Reason),
+                Reason = node.QuorumFormatter.Format(restart?.Text ?? PlacementForecast.Describe(resource)),
                 SilentMs = (long)shortest.TotalMilliseconds,
                 SilentMaxMs = (long)longest.TotalMilliseconds,
                 NeedsOperator = resource.NeedsOperator,

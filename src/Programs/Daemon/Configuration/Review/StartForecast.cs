@@ -26,7 +26,8 @@ internal sealed class StartForecast(FailoverState state, IReadOnlyList<ResourceS
         ListUnstartable(findings).FirstOrDefault(each => state.Resources.Any(
             resource => resource.Spec.ConfiguredName == each.Name && resource is { State: ResourceState.Running, Owner: not null }))
             is { Name: not null } lost
-            ? (NodeText)$"{lost.Name} is running, and could not start again on any node: {lost.Reason}. Correct that, or add --force"
+            ? (NodeText)
+                $"{lost.Name} is running, and could not start again on any node: {lost.Reason}. Correct that, or use mbr with --force"
             : null;
 
     /// <summary>Returns the resources that the change leaves no node, by their configured names.</summary>
