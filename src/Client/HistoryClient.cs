@@ -29,4 +29,12 @@ public sealed class HistoryClient
     /// <summary>Gets the history events that match the request, oldest first.</summary>
     public Task<GetHistoryResponse> GetAsync(GetHistoryRequest request, CancellationToken cancellationToken = default) =>
         _client.CallAsync("Reading the history", call => _service.GetHistoryAsync(request, call), cancellationToken);
+
+    /// <summary>Gets the state of the nodes and resources just after an event.</summary>
+    /// <param name="position">The position of an event that the same node has returned.</param>
+    /// <param name="cancellationToken">Cancels the wait for the response.</param>
+    public Task<GetStateAtResponse> GetStateAtAsync(string position, CancellationToken cancellationToken = default) =>
+        _client.CallAsync(
+            "Reading a past state", call => _service.GetStateAtAsync(new GetStateAtRequest { Position = position }, call),
+            cancellationToken);
 }

@@ -11,7 +11,8 @@ internal sealed record PageDraft(string Text, ulong Base, PageEdit? Edit = null)
 /// <summary>A change of one resource, with the arguments of <c>mbr resource add</c>, <c>set</c> or <c>remove</c>.</summary>
 internal sealed record PageEdit(string Verb, string Name, string Type, string[] Settings, string[] Unset);
 
-internal sealed record EditedDraft(string Text, IEnumerable<DraftResource> Resources) : IPageJson;
+/// <param name="Resources">Null if the text is not a YAML mapping.</param>
+internal sealed record EditedDraft(string Text, IEnumerable<DraftResource>? Resources) : IPageJson;
 
 internal sealed record OpenedDraft(string Text, IEnumerable<DraftResource> Resources, string File, ulong Base, IEnumerable<DraftForm> Forms)
     : IPageJson;

@@ -31,6 +31,9 @@ internal sealed class DaemonPageSource(PageDaemonSet daemons, SharedSnapshot? sh
     public async Task<GetHistoryResponse> ReadHistoryAsync(uint? node, GetHistoryRequest request, CancellationToken cancellationToken) =>
         await (await daemons.FindAsync(node, cancellationToken)).History.GetAsync(request, cancellationToken);
 
+    public async Task<GetStateAtResponse> ReadStateAsync(uint? node, GetStateAtRequest request, CancellationToken cancellationToken) =>
+        await (await daemons.FindAsync(node, cancellationToken)).History.GetStateAtAsync(request.Position, cancellationToken);
+
     public async Task<(SimulateResponse Outcome, string Command)> SimulateAsync(
         uint? node, IReadOnlyList<(string Name, string Value)> query, CancellationToken cancellationToken)
     {

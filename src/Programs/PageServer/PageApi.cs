@@ -78,7 +78,8 @@ internal sealed class PageApi(TimeSpan timeout, bool mayConfigure)
         var details = await daemon.CallAsync(
             "Reading the resource", call => daemon.RawResourceService.GetResourceDetailsAsync(new() { Name = name }, call),
             cancellationToken);
-        var history = await daemon.History.GetAsync(new GetHistoryRequest { About = name, Last = ResourceEventsMax }, cancellationToken);
+        var history = await daemon.History.GetAsync(
+            new GetHistoryRequest { About = name, Last = ResourceEventsMax, FoldCrashLoops = true }, cancellationToken);
         return new PageDetails(
             details.Settings.Select(static setting => new[] { setting.Key, setting.Value }), history.Events.Select(PageEvent.From),
             PageOffer.ListForResource(name, details, await daemon.Resources.ListAsync(cancellationToken)));

@@ -16,6 +16,8 @@ internal sealed class PageConfigurationApi(ConfigurationClient client, EditBase 
     /// <summary>How long an apply waits for the version to become active. The live view then shows the resources.</summary>
     private static readonly TimeSpan ActivationWait = TimeSpan.FromSeconds(20);
 
+    private string File => installed.File;
+
     public static async Task<IPageJson> HandleAsync(ConfigurationClient client, HttpRequest request, CancellationToken cancellationToken)
     {
         if (request.Path == "/config/versions") return await ListVersionsAsync(client, cancellationToken);
@@ -26,7 +28,7 @@ internal sealed class PageConfigurationApi(ConfigurationClient client, EditBase 
         var draft = await ReadDraftAsync(request, cancellationToken);
         return request.Path.Value switch
         {
-            "/config/edit" => api.Edit(draft),
+            "/config/edit" => DraftEdits.Apply(api.File, draft),
             "/config/try" => await api.TryAsync(draft, cancellationToken),
             _ => await api.ApplyAsync(draft, CancellationToken.None),   // Closing the tab does not interrupt it.
         };
@@ -87,21 +89,6 @@ internal sealed class PageConfigurationApi(ConfigurationClient client, EditBase 
     private OpenedDraft Open() => new(
         installed.Text, DraftResource.ListAll(installed.Text), installed.File, installed.Version,
         ResourceForm.ListAll().Select(DraftForm.From));
-
-    private EditedDraft Edit(PageDraft draft)
-    {
-        var text = draft.Edit is { } edit ? Edit(new YamlEditor(installed.File, draft.Text), edit).Text : draft.Text;
-        return new EditedDraft(text, DraftResource.ListAll(text));
-    }
-
-    private static YamlEditor Edit(YamlEditor editor, PageEdit edit) => edit.Verb switch
-    {
-        _ when edit.Settings.Concat(edit.Unset).Any(string.IsNullOrEmpty) => throw new JsonException(),
-        "add" => editor.WithResource(ResourceDefinition.Parse(edit.Name, edit.Type, edit.Settings)),
-        "set" => editor.WithSettings(edit.Name, edit.Settings.Select(ResourceDefinition.ParseSetting), edit.Unset),
-        "remove" => editor.WithoutResource(edit.Name),
-        _ => throw new JsonException(),
-    };
 
     private async Task<IPageJson> TryAsync(PageDraft draft, CancellationToken cancellationToken)
     {

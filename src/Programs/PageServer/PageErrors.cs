@@ -34,7 +34,7 @@ internal static class PageErrors
         {
             await handle(context);
         }
-        catch (Exception error) when (Describe(error) is var (status, text))
+        catch (Exception error) when (Describe(error, context.Request) is var (status, text))
         {
             throw new RefusedRequestException(status, text);
         }
@@ -45,9 +45,16 @@ internal static class PageErrors
         }
     }
 
-    private static (HttpStatusCode Status, string Text)? Describe(Exception error) => error switch
+    private static (HttpStatusCode Status, string Text)? Describe(Exception error, HttpRequest request) => error switch
     {
-        MembershipException { Reason: MembershipReason.Denied } denied => (HttpStatusCode.Forbidden, denied.Detail),
+        MembershipException { Reason: MembershipReason.Denied } denied => (
+            HttpStatusCode.Forbidden,
+            denied.Metadata.TryGetValue("method", out var method)
+                ? denied.Detail.Replace(method, "This request", StringComparison.Ordinal)
+                : denied.Detail),
+        MembershipException { Reason: MembershipReason.TimedOut, ErrorCode: null } => (
+            HttpStatusCode.GatewayTimeout,
+            $"The daemon did not respond in time.{(request.Path == "/do" ? " The action may still take effect." : "")}"),
         MembershipException refused => (HttpStatusCode.Conflict, refused.Message),
         ChangeException { Error: ChangeError.BadArgument } => (HttpStatusCode.BadRequest, error.Message),
         ChangeException { Error: ChangeError.RootRequired } => (HttpStatusCode.Forbidden, $"{error.Message}."),

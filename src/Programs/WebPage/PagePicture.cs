@@ -9,7 +9,7 @@ namespace Membership.Web;
 /// <param name="Next">The impact of the next failure.</param>
 internal sealed record PagePicture(
     string Cluster, string Asked, string Version, string State, string Next, PageQuorum Quorum, IEnumerable<PageNode> Nodes,
-    IEnumerable<PageResource> Services, IEnumerable<PageProblem> Problems)
+    IEnumerable<PageResource> Services, IEnumerable<PageProblem> Problems, IEnumerable<string> DownServices)
 {
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public PageWitness? Witness { get; init; }

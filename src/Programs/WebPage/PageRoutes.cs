@@ -14,6 +14,8 @@ public interface IPageSource
 
     Task<GetHistoryResponse> ReadHistoryAsync(uint? node, GetHistoryRequest request, CancellationToken cancellationToken);
 
+    Task<GetStateAtResponse> ReadStateAsync(uint? node, GetStateAtRequest request, CancellationToken cancellationToken);
+
     /// <summary>Returns the outcome of a scenario, and the command that would carry it out from this page or an empty string.</summary>
     Task<(SimulateResponse Outcome, string Command)> SimulateAsync(
         uint? node, IReadOnlyList<(string Name, string Value)> query, CancellationToken cancellationToken);
@@ -26,7 +28,7 @@ public sealed class PageRoutes(WebPageJsonSerializer json, CancellationToken sto
     /// <summary>The maximum number of concurrent event streams. The limit leaves connections free for other requests.</summary>
     public const int LiveStreamsMax = 16;
 
-    private const uint HistoryEventsMax = 60;
+    private const uint EventsPerPage = 60;
     private const string EventStreamType = "text/event-stream";
 
     private static readonly TimeSpan StreamInterval = TimeSpan.FromMilliseconds(500);
@@ -34,7 +36,7 @@ public sealed class PageRoutes(WebPageJsonSerializer json, CancellationToken sto
     private int _liveStreamCount;
 
     /// <summary>Returns whether <see cref="ServeAsync"/> serves the path.</summary>
-    public static bool Contains(string path) => path is "/live" or "/whatif" or "/history" || WebPageFiles.Contains(path);
+    public static bool Contains(string path) => path is "/live" or "/whatif" or "/history" or "/state" || WebPageFiles.Contains(path);
 
     /// <summary>Serves one of the static files, which need no login. Returns false if the request is for something else.</summary>
     public static async Task<bool> TryServeFileAsync(HttpContext context)
@@ -60,8 +62,12 @@ public sealed class PageRoutes(WebPageJsonSerializer json, CancellationToken sto
                 await StreamAsync(context, source, via);
                 break;
             case ("GET", "/history"):
-                var history = await source.ReadHistoryAsync(via, new GetHistoryRequest { Last = HistoryEventsMax }, cancellationToken);
+                var history = await source.ReadHistoryAsync(via, ParseHistoryQuery(request), cancellationToken);
                 await context.SendJsonAsync(json.SerializeHistory(history));
+                break;
+            case ("GET", "/state"):
+                var state = await source.ReadStateAsync(via, new() { Position = request.GetText("position") }, cancellationToken);
+                await context.SendJsonAsync(WebPageJsonSerializer.SerializeState(state));
                 break;
             case ("GET", "/whatif"):
                 var query = request.ListParameters();
@@ -75,6 +81,15 @@ public sealed class PageRoutes(WebPageJsonSerializer json, CancellationToken sto
                 break;
         }
     }
+
+    private static GetHistoryRequest ParseHistoryQuery(HttpRequest request) => new()
+    {
+        Last = EventsPerPage,
+        Before = request.GetText("before"),
+        About = request.GetText("about"),
+        OnlyFaults = request.FindNumber("faults") == 1,
+        FoldCrashLoops = request.FindNumber("fold") == 1,
+    };
 
     /// <summary>Returns the state unless the viewer has it, and a heartbeat. Without those, the page marks its state as stale.</summary>
     private static string FormatEvents(PageSnapshot snapshot, string seenDigest, bool hasHeartbeat) =>

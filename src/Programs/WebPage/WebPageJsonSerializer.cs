@@ -34,7 +34,8 @@ public sealed class WebPageJsonSerializer(bool showsReasons)
             status.Nodes.Select(node => PageNode.From(node, resources.Nodes.FirstOrDefault(each => each.Node == node.Node), showsReasons)),
             resources.Resources.Select(resource => PageResource.From(resource, showsReasons)),
             status.Problems.Where(static problem => problem is { HiddenMs: 0, ShownWith: "" })
-                .Select(problem => PageProblem.From(showsReasons ? problem : Redaction.Redact(problem))))
+                .Select(problem => PageProblem.From(showsReasons ? problem : Redaction.Redact(problem))),
+            status.DownServices)
         {
             Witness = quorum?.Witness is { } witness
                 ? new PageWitness(witness.Address, witness.Votes, witness.Connected, witness.Granted, showsReasons ? witness.Reason : "")
@@ -64,7 +65,11 @@ public sealed class WebPageJsonSerializer(bool showsReasons)
         JsonSerializer.Serialize(PageSimulation.From(simulation, command, effect, showsReasons), Types.PageSimulation);
 
     public string SerializeHistory(GetHistoryResponse history) => JsonSerializer.Serialize(
-        new PageHistory(history.Events.Select(each => PageEvent.From(showsReasons ? each : Redaction.Redact(each)))), Types.PageHistory);
+        new PageHistory(history.Events.Select(each => PageEvent.From(showsReasons ? each : Redaction.Redact(each))), history.Older),
+        Types.PageHistory);
+
+    public static string SerializeState(GetStateAtResponse state) =>
+        JsonSerializer.Serialize(PagePastState.From(state), Types.PagePastState);
 }
 
 /// <summary>The generated serializer for the responses of <see cref="PageRoutes"/>.</summary>
@@ -73,4 +78,5 @@ public sealed class WebPageJsonSerializer(bool showsReasons)
 [JsonSerializable(typeof(PageHeartbeat))]
 [JsonSerializable(typeof(PageSimulation))]
 [JsonSerializable(typeof(PageHistory))]
+[JsonSerializable(typeof(PagePastState))]
 internal sealed partial class PictureJsonContext : JsonSerializerContext;

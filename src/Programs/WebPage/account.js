@@ -44,6 +44,7 @@ export function drawRefusal() {
     logIn(link.value);
   };
   fill($('login'), h('h1', {}, 'Log in'), h('p', { role: 'alert' }, rich(capitalize(refusal))),
+    session && h('p', {}, 'This tab keeps your draft of the configuration if you log in again without reloading it.'),
     h('p', {}, 'Run this command on the node that serves this page:'), h('p', {}, h('code', { class: 'command' }, 'mbr page login')),
     h('form', { onsubmit: submit }, h('div', { class: 'field' }, h('label', { for: link.id }, 'Open the link that it prints, or paste it here'), link),
       h('div', { class: 'acts' }, button('log in', { type: 'submit', class: 'act' }, 'Log in'))));

@@ -1,5 +1,5 @@
 // Process groups, locks and checkpoints. Applications choose their names, so these are never parsed, not even for quotations.
-import { $, capitalize, fill, h } from './dom.js';
+import { $, capitalize, fill, h, patch } from './dom.js';
 import { nameOf, via } from './picture.js';
 import { send } from './session.js';
 
@@ -56,7 +56,7 @@ function createList(id, title, columns, drawCells) {
     isReading = false;
     const isChanged = answer.text !== last.text || wanted !== last.prefix;
     last = { prefix: wanted, text: answer.text, at: performance.now() };
-    if (isChanged) fill($(id), h('h2', {}, title), answer.ok ? drawListing(JSON.parse(answer.text)) : h('p', { class: 'note' }, capitalize(answer.text)));
+    if (isChanged) patch($(id), h('h2', {}, title), answer.ok ? drawListing(JSON.parse(answer.text)) : h('p', { class: 'note' }, capitalize(answer.text)));
     if (wanted !== prefix.value) refresh();
   };
 }

@@ -1,6 +1,7 @@
 // The settings, the recent events and the actions of a resource or a node. The server decides which actions are offered.
-import { $, act, announce, breakable, button, capitalize, clock, eventText, h, rich, verbatim } from './dom.js';
-import { redraw } from './pacing.js';
+import { $, act, announce, breakable, button, capitalize, clock, h, rich, verbatim } from './dom.js';
+import { describeEvent } from './event.js';
+import { redraw, reveal } from './pacing.js';
 import { cluster, via } from './picture.js';
 import { may, send } from './session.js';
 
@@ -17,7 +18,7 @@ import { may, send } from './session.js';
 /**
  * @typedef {object} Details
  * @property {[string, string][]} settings
- * @property {{ at: number, kind: string, text: string, reason: string, failure: boolean }[]} events
+ * @property {import('./event.js').HistoryEvent[]} events
  * @property {Offer[]} offers
  */
 
@@ -61,9 +62,9 @@ export const hasNotice = () => notice !== null;
  */
 export function choose(offer) {
   notice = offer.command ? { title: offer.title, offer } : null;
-  if (offer.command) redraw();
+  if (offer.command) reveal($('side'));
   else suppose(offer.query, offer.title, offer.effect);
-  $('side').focus();
+  $('side').focus({ preventScroll: true });
 }
 
 /**
@@ -73,7 +74,7 @@ export function choose(offer) {
  */
 export async function run(query, title) {
   const waiting = notice = { title, text: 'Waiting for the cluster …' };
-  redraw();
+  reveal($('side'));
   const answer = await send(`do?${query}${via('&')}`, { method: 'POST' });
   const text = answer.status ? answer.text : 'The node did not respond. The history shows whether the action was carried out.';
   const isAwaited = notice === waiting;
@@ -114,7 +115,8 @@ export function drawDetails(path, subject, explanation) {
     settings.length > 0 && [h('h2', {}, `Settings of ${subject}`), h('table', { class: 'settings' },
       settings.map(([key, value]) => h('tr', {}, h('th', { scope: 'row' }, breakable(key)), h('td', {}, h('code', {}, value)))))],
     events.length > 0 && [h('h2', {}, `Recent events of ${subject}`), h('ul', { class: 'recent' }, events.toReversed().map(event =>
-      h('li', { class: event.failure && 'bad' }, h('span', { class: 'dim' }, `${clock(event.at)} `), eventText(event),
+      h('li', { class: event.failure && 'bad', 'data-key': event.position },
+        h('span', { class: 'dim' }, `${clock(event.at)} `), describeEvent(event),
         event.failure && event.reason && h('span', { class: 'dim' }, verbatim(` · ${event.reason}`)))))],
   ];
 }

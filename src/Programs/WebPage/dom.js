@@ -21,7 +21,7 @@ export function $(id) {
 export function put(element, attributes, children) {
   for (const [name, value] of Object.entries(attributes ?? {})) {
     if (value === undefined || value === null || value === false) continue;
-    if (name.startsWith('on')) element.addEventListener(name.slice(2), /** @type {EventListener} */ (value));
+    if (name.startsWith('on')) Object.assign(element, { [name]: value });
     else if (name.startsWith('--')) element.style.setProperty(name, `${value}`);
     else if (name === 'style') for (const [rule, set] of Object.entries(value)) element.style.setProperty(rule, set);
     else element.setAttribute(name, `${value}`);
@@ -59,10 +59,77 @@ export const act = (label, onclick) => button(label, { class: 'act', onclick }, 
  * @param {...unknown} children
  */
 export function fill(element, ...children) {
+  keepFocus(element, () => {
+    element.replaceChildren();
+    put(element, null, children);
+  });
+}
+
+/**
+ * Like `fill`, but keeps the nodes that are unchanged, and with them the selected text and the scroll positions. The new elements may be
+ * discarded, so nothing may refer to them, and their only handler is `onclick`. The attribute `data-key` tells similar ones apart.
+ * @param {HTMLElement} element
+ * @param {...unknown} children
+ */
+export function patch(element, ...children) {
+  keepFocus(element, () => patchChildren(element, h('div', null, children)));
+}
+
+/**
+ * @param {HTMLElement} element
+ * @param {() => void} change
+ */
+function keepFocus(element, change) {
   const focused = document.activeElement instanceof HTMLElement && element.contains(document.activeElement) ? document.activeElement : null;
-  element.replaceChildren();
-  put(element, null, children);
-  if (focused) (findControl(focused.dataset.name, element) ?? element).focus({ preventScroll: true });
+  change();
+  if (focused && !focused.isConnected) (findControl(focused.dataset.name, element) ?? element).focus({ preventScroll: true });
+}
+
+/**
+ * @param {Node} parent
+ * @param {Node} model
+ */
+function patchChildren(parent, model) {
+  const remaining = [...parent.childNodes];
+  for (const wanted of [...model.childNodes]) {
+    const index = remaining.findIndex(each => isAlike(each, wanted));
+    if (index < 0) {
+      parent.insertBefore(wanted, remaining[0] ?? null);
+      continue;
+    }
+    const kept = remaining[index];
+    for (const passed of remaining.splice(0, index + 1)) if (passed !== kept) passed.remove();
+    if (kept instanceof Text) patchText(kept, wanted.textContent ?? '');
+    else patchChildren(kept, wanted);
+    if (kept instanceof HTMLElement && wanted instanceof HTMLElement) kept.onclick = wanted.onclick;
+  }
+  for (const surplus of remaining) surplus.remove();
+}
+
+/**
+ * @param {Node} one
+ * @param {Node} other
+ */
+const isAlike = (one, other) => one.nodeName === other.nodeName && (!(one instanceof Element && other instanceof Element)
+  || one.attributes.length === other.attributes.length && [...one.attributes].every(({ name, value }) => other.getAttribute(name) === value));
+
+/**
+ * Replaces only the words that differ, so that a selection survives a change of the counts and times around it.
+ * @param {Text} node
+ * @param {string} text
+ */
+function patchText(node, text) {
+  if (node.data === text) return;
+  const [before, after] = [node.data.split(/(?= )/), text.split(/(?= )/)];
+  let [offset, start] = [0, 0];
+  for (; start < Math.min(before.length, after.length); start++) {
+    if (before[start] !== after[start]) {
+      if (before.length !== after.length) break;
+      node.replaceData(offset, before[start].length, after[start]);
+    }
+    offset += after[start].length;
+  }
+  node.replaceData(offset, node.length, after.slice(start).join(''));
 }
 
 /**
@@ -83,12 +150,6 @@ export const rich = text => text.split(QUOTED).map((part, index) => index % 2 ? 
  * @param {string} text
  */
 export const verbatim = text => h('span', { class: 'verbatim' }, text);
-
-/**
- * Only the events of operators quote commands.
- * @param {{ kind: string, text: string }} event
- */
-export const eventText = ({ kind, text }) => kind === 'operator' ? rich(text) : verbatim(text);
 
 /** @param {string} text */
 export const plain = text => text.replace(QUOTED, '$1');

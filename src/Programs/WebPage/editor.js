@@ -6,13 +6,13 @@ import { drawForm } from './form.js';
 import { coalesce } from './pacing.js';
 import { cluster } from './picture.js';
 import { drawResourceList } from './resources.js';
-import { send, session } from './session.js';
+import { send, session, watchWork } from './session.js';
 import { drawVersions } from './versions.js';
 import { showView } from './views.js';
 
 /** @typedef {import('./form.js').Edit} Edit */
 /** @typedef {import('./form.js').Resource} Resource */
-/** @typedef {{ file: string, base: number, text: string, resources: Resource[], forms: import('./form.js').Form[] }} Draft */
+/** @typedef {{ file: string, base: number, text: string, resources: Resource[] | null, forms: import('./form.js').Form[] }} Draft */
 
 const CONFLICT = 412;
 
@@ -32,13 +32,40 @@ let turn = 0;
 /** The answer from which the forecast on the screen was drawn. */
 let shownForecast = '';
 
+/** @type {{ name: string | null, typed: Map<string, string> } | null} The form that is neither saved nor cancelled. A new resource has no name. */
+let form = null;
+
+/** An edit is based on the result of the previous one, so only one can be under way. */
+let isEditing = false;
+
+let isHidden = false;
+
 const isChanged = () => draft !== null && draft.text !== installedText;
+const hasWork = () => isChanged() || Boolean(form?.typed.size);
 
-addEventListener('beforeunload', event => { if (session && isChanged()) event.preventDefault(); });
+watchWork(hasWork);
+addEventListener('beforeunload', event => { if (session && hasWork()) event.preventDefault(); });
 
-/** Reads the installed file, unless the tab has a changed draft. */
+/** Reads the installed file, unless the user is working on a draft. */
 export async function openEditor() {
-  if (!isChanged()) await load();
+  if (!isChanged() && !form) await load();
+}
+
+/** Removes the draft, which may hold passwords, from the document while the tab has no session. */
+export function hideEditor() {
+  [isHidden, forecastState] = [true, 'none'];
+  fill($('draft'));
+  showResult();
+}
+
+/** Shows the draft again after a new login. */
+export async function restoreEditor() {
+  if (!isHidden) return;
+  isHidden = false;
+  if (!draft) return;
+  if (await change()) openFile();
+  else drawResources();
+  showResult(h('p', {}, 'The draft was kept. Try it to see what it would do.'));
 }
 
 /** Computes the forecast again, because the cluster has changed. */
@@ -51,6 +78,12 @@ function showResult(...content) {
   turn++;
   shownForecast = '';
   fill($('review'), h('h2', {}, 'Check and apply'), content);
+}
+
+/** On a phone, the result is below the draft. */
+function revealResult() {
+  $('review').scrollIntoView();
+  $('review').focus({ preventScroll: true });
 }
 
 /**
@@ -80,17 +113,29 @@ function drawDraft(...content) {
   fill($('draft'), h('h2', {}, `Draft of ${draft?.file}, from version ${draft?.base}`), content);
 }
 
+/** Draws the unfinished form if there is one, and otherwise the list. */
 function drawResources() {
+  if (!draft) return;
+  const { forms, resources } = draft;
+  const edited = resources?.find(resource => resource.name === form?.name) ?? null;
+  if (form && resources && (edited || form.name === null)) return drawDraft(drawForm(form.typed, forms, resources, edited, save, closeForm));
+  if (resources) form = null;
   drawDraft(
-    h('div', { class: 'acts' }, act('Add a resource', () => openForm(null)), act('Edit the file', () => openFile()), act('Versions', openVersions),
+    h('div', { class: 'acts' }, isChanged() && button('try draft', { class: 'act main', onclick: tryAndShow }, 'Try the draft'),
+      resources && act('Add a resource', () => openForm(null)), act('Edit the file', () => openFile()), act('Versions', openVersions),
       isChanged() && act('Discard the draft', load)),
-    drawResourceList(draft?.resources ?? [], openForm, remove));
+    drawResourceList(resources, openForm, remove));
+}
+
+function closeForm() {
+  form = null;
+  drawResources();
 }
 
 /** @param {Resource | null} resource */
 function openForm(resource) {
-  if (!draft) return;
-  drawDraft(drawForm(draft.forms, draft.resources, resource, save, drawResources));
+  form = { name: resource?.name ?? null, typed: new Map() };
+  drawResources();
   /** @type {HTMLElement | null} */ ($('draft').querySelector('input, select'))?.focus();
 }
 
@@ -130,7 +175,7 @@ async function showChanges(version) {
   if (!file) return;
   forecastState = 'none';
   showResult(h('h3', {}, `Changes of version ${version}`), file.lines ? drawLines(file.lines) : h('p', {}, 'This node does not have the version before it.'));
-  $('review').focus();
+  revealResult();
 }
 
 /** @param {number} version */
@@ -143,7 +188,11 @@ async function rollBack(version) {
 }
 
 /** @param {string} text */
-const showFailure = text => showResult(h('p', { class: 'error' }, rich(capitalize(text))));
+function showFailure(text) {
+  forecastState = 'none';
+  showResult(h('p', { class: 'error', role: 'alert' }, rich(capitalize(text))));
+  revealResult();
+}
 
 async function leaveFile() {
   const problem = await change();
@@ -162,8 +211,11 @@ async function remove({ name, type }) {
  * @param {Edit} [edit]
  */
 async function change(edit) {
+  if (isEditing) return 'The previous change is not finished yet.';
   const seen = edit ? describeReplaced(edit) : '';
+  isEditing = true;
   const answer = await post('edit', edit);
+  isEditing = false;
   if (!answer.ok || !draft) return capitalize(answer.text);
   draft = { ...draft, ...JSON.parse(answer.text) };
   if (edit) edits?.push({ edit, seen });
@@ -176,7 +228,7 @@ async function change(edit) {
  */
 function describeReplaced({ verb, name, settings, unset }) {
   const keys = [...settings.map(setting => setting.split('=')[0]), ...unset];
-  const written = draft?.resources.find(resource => resource.name === name)?.settings ?? [];
+  const written = draft?.resources?.find(resource => resource.name === name)?.settings ?? [];
   return JSON.stringify(written.filter(([key]) => verb === 'remove' || keys.includes(key)));
 }
 
@@ -184,7 +236,7 @@ function describeReplaced({ verb, name, settings, unset }) {
 async function save(edit) {
   const problem = await change(edit);
   if (problem) return problem;
-  drawResources();
+  closeForm();
   await tryAndShow();
   return null;
 }
@@ -193,7 +245,7 @@ async function tryAndShow() {
   forecastState = 'none';
   showResult(h('p', { class: 'dim' }, 'Simulating …'));
   await tryDraft();
-  $('review').focus();
+  revealResult();
 }
 
 async function tryDraft() {
@@ -216,6 +268,12 @@ async function apply() {
   const answer = await post('apply');
   $('draft').inert = false;
   forecastState = 'none';
+  await showOutcome(answer);
+  revealResult();
+}
+
+/** @param {import('./session.js').Answer} answer */
+async function showOutcome(answer) {
   if (!answer.status) answer.text = 'The node did not respond. Either all nodes get the change, or none. `mbr config versions` shows which.';
   if (!answer.ok) return showProblem(answer);
   const { result, pending } = JSON.parse(answer.text);
@@ -242,6 +300,7 @@ async function repeatEdits() {
     if (problem) problems.push(h('p', { class: 'error' }, rich(`The change of ${edit.name} was left out. ${problem}`)));
   }
   drawResources();
-  if (problems.length) showResult(problems, h('div', { class: 'acts' }, act('Try the other changes', tryAndShow)));
-  else await tryAndShow();
+  if (!problems.length) return tryAndShow();
+  showResult(problems, h('div', { class: 'acts' }, act('Try the other changes', tryAndShow)));
+  revealResult();
 }

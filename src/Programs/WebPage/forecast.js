@@ -55,8 +55,8 @@ const drawConsequences = consequences =>
 
 /** @param {Line[]} lines */
 export const drawLines = lines => lines.length
-  ? h('table', { class: 'diff' }, lines.map(line => h('tr', { class: line.added ? 'added' : 'removed' },
-    h('td', {}, line.number), h('td', {}, line.added ? '+' : '−'), h('td', {}, h('code', {}, line.text)))))
+  ? h('div', { class: 'bounded' }, h('table', { class: 'diff' }, lines.map(line => h('tr', { class: line.added ? 'added' : 'removed' },
+    h('td', {}, line.number), h('td', {}, line.added ? '+' : '−'), h('td', {}, h('code', {}, line.text))))))
   : h('p', {}, 'No line of the file changes.');
 
 /**

@@ -7,18 +7,25 @@ import { act, breakable, button, fill, h, rich } from './dom.js';
 /** @typedef {{ verb: 'add' | 'set' | 'remove', name: string, type: string, settings: string[], unset: string[] }} Edit */
 
 /**
+ * @param {Map<string, string>} typed The values that the user has entered, by the id of their field. The form adds to them.
  * @param {Form[]} forms
  * @param {Resource[]} resources All resources of the draft.
  * @param {Resource | null} resource The resource to change, or null to add one.
  * @param {(edit: Edit) => Promise<string | null>} save Resolves to the reason why the draft was not changed.
  * @param {() => void} cancel
  */
-export function drawForm(forms, resources, resource, save, cancel) {
+export function drawForm(typed, forms, resources, resource, save, cancel) {
   const written = new Map(resource?.settings);
   const others = resources.map(each => each.name).filter(each => each !== resource?.name);
   const name = h('input', { id: 'resource-name', required: '', autocomplete: 'off', spellcheck: 'false' });
   const type = h('select', { id: 'resource-type', onchange: () => drawFields() }, forms.map(form => h('option', {}, form.type)));
   const [fields, problem] = [h('div', {}), h('p', { class: 'error', role: 'alert' })];
+
+  name.value = typed.get(name.id) ?? '';
+  type.value = typed.get(type.id) ?? type.value;
+
+  /** @param {Event & { target: HTMLInputElement | HTMLSelectElement }} event */
+  const remember = ({ target }) => typed.set(target.id, target.value);
 
   function drawFields() {
     const form = forms.find(each => each.type === (resource?.type ?? type.value));
@@ -26,9 +33,9 @@ export function drawForm(forms, resources, resource, save, cancel) {
     const unknown = [...written.keys()].filter(key => !known.some(field => field.key === key))
       .map(key => ({ key, meaning: '', default: '', range: '', required: false, common: false, list: false, choices: [] }));
     /** @param {Field} field */
-    const isProminent = field => field.required || field.common || written.has(field.key);
+    const isProminent = field => field.required || field.common || written.has(field.key) || typed.has(getId(field));
     /** @param {Field} field */
-    const draw = field => drawField(field, written.get(field.key) ?? '');
+    const draw = field => drawField(field, typed.get(getId(field)) ?? written.get(field.key) ?? '');
     const first = [...known, ...unknown].filter(isProminent).sort((one, other) => Number(other.required) - Number(one.required));
     fill(fields, form && h('p', { class: 'dim' }, rich(`The resource is ${form.summary}.`)), first.map(draw),
       h('details', {}, h('summary', {}, 'More settings'), known.filter(field => !isProminent(field)).map(draw)));
@@ -49,18 +56,21 @@ export function drawForm(forms, resources, resource, save, cancel) {
   }
 
   drawFields();
-  const element = h('form', { onsubmit: submit }, h('h3', {}, resource ? `Change ${resource.name}` : 'Add a resource'),
+  const element = h('form', { onsubmit: submit, oninput: remember }, h('h3', {}, resource ? `Change ${resource.name}` : 'Add a resource'),
     !resource && [h('div', { class: 'field' }, h('label', { for: name.id }, 'name'), name), h('div', { class: 'field' }, h('label', { for: type.id }, 'type'), type)],
     fields, problem, h('div', { class: 'acts' }, button('save', { type: 'submit', class: 'act main' }, 'Try'), act('Cancel', cancel)));
   return element;
 }
+
+/** @param {Field} field */
+const getId = field => `key-${field.key}`;
 
 /**
  * @param {Field} field
  * @param {string} value
  */
 function drawField(field, value) {
-  const id = `key-${field.key}`;
+  const id = getId(field);
   const attributes = { id, name: field.key, required: field.required && '', 'aria-describedby': `${id}-help` };
   const control = field.choices.length
     ? h('select', attributes, [...new Set(['', ...field.choices, value])].map(choice => h('option', { value: choice }, choice || 'not set')))

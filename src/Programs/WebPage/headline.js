@@ -1,9 +1,12 @@
 // The sentence at the top of the page: which nodes are missing, and which services are in trouble.
 import { capitalize } from './dom.js';
 import { cluster, isCutOff, kindOf } from './picture.js';
-import { few, many } from './words.js';
+import { few, list, many } from './words.js';
 
 /** @typedef {import('./grouping.js').Service} Service */
+
+/** As many services are named as in `mbr status`. */
+const DOWN_NAMED = 6;
 
 /** The warnings that mean that the cluster, or one service, tolerates fewer failures than it should. */
 const REDUNDANCY_KINDS = [
@@ -17,37 +20,37 @@ const REDUNDANCY_KINDS = [
  */
 export function headline(services) {
   if (!cluster.quorum.quorate) return ['bad', `${cluster.asked} has no quorum: no services can run on this node.`];
+  const down = cluster.down_services;
+  const others = services.filter(service => ![...service.parts, service.copyOf].some(name => down.includes(name)));
   /** @param {(service: Service) => boolean} test */
-  const named = test => services.filter(test).map(service => service.worst);
+  const named = test => others.filter(test).map(service => service.worst);
   const cutOff = cluster.nodes.filter(isCutOff).map(node => node.name);
   const away = cluster.nodes.filter(node => node.state !== 'member' && !isCutOff(node)).map(node => node.name);
-  const down = named(isDown);
   const lost = named(service => service.state === 'unknown');
-  const unstable = named(service => service.condition === 'unstable' && service.state !== 'unknown' && !isDown(service));
-  const pending = named(service => ['starting', 'stopping', 'blocked'].includes(service.state) && !service.isStopped)
+  const unstable = named(service => service.condition === 'unstable' && service.state !== 'unknown');
+  const pending = named(service => ['starting', 'stopping', 'blocked', 'failed'].includes(service.state) && !service.isStopped)
     .filter(name => !unstable.includes(name));
   const critical = cluster.problems.find(problem => problem.level === 'critical');
   const quoted = critical ?? cluster.problems.find(problem => kindOf(problem) === 'resource-held-faulty');
 
   const aboutNodes = [cutOff.length > 0 && `Network partition: ${state(cutOff, 'node', 'cut off')}`, state(away, 'node', 'missing')];
   const aboutServices = [
-    state(down, 'service', 'not running')
-      || lost.length > 0 && `The state of ${few(lost, 'service')} is unknown.`
+    lost.length > 0 && `The state of ${few(lost, 'service')} is unknown.`
       || state(pending, 'service', 'not running yet')
-      || quoted?.text.split(/(?<=\.)\s|\n/)[0],   // Its card has the rest.
+      || !down.length && quoted?.text.split(/(?<=\.)\s|\n/)[0],   // Its card has the rest.
     unstable.length > 0 && `${few(unstable, 'service')} ${unstable.length > 1 ? 'have' : 'has'} been failing.`,
   ].filter(Boolean);
+  if (down.length) return ['bad', [describeDown(down), ...aboutNodes, ...aboutServices].filter(Boolean).join(' ')];
   if (!aboutNodes.some(Boolean) && !aboutServices.length) return describeWarnings(services);
   const sentences = [...aboutNodes, ...aboutServices, !aboutServices.length && services.length > 0 && `${describeServing(services)}.`];
-  return [down.length || lost.length || critical ? 'bad' : 'warning', sentences.filter(Boolean).join(' ')];
+  return [lost.length || critical ? 'bad' : 'warning', sentences.filter(Boolean).join(' ')];
 }
 
-/**
- * A retry after a failure on every node counts as down, because the outage lasts until a start succeeds.
- * @param {Service} service
- */
-const isDown = ({ state, needsOperator, condition }) =>
-  state === 'failed' || state === 'starting' && condition === 'down' || needsOperator && state !== 'running' && state !== 'unknown';
+/** @param {string[]} names */
+function describeDown(names) {
+  const named = names.length > DOWN_NAMED ? [...names.slice(0, DOWN_NAMED), `${names.length - DOWN_NAMED} more`] : names;
+  return `DOWN: ${list(named)}.`;
+}
 
 /**
  * Returns a sentence such as "n1 and n2 are missing.", or an empty string without names.

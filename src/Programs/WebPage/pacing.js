@@ -7,6 +7,12 @@ let draw = () => {};
 let isPressed = false;
 let isDrawingDue = false;
 
+/** @type {HTMLElement[]} */
+let wantedInView = [];
+
+/** @type {string | undefined} The name of the button that got the last single click. */
+let clicked;
+
 /** @type {ReturnType<typeof setTimeout> | undefined} */
 let pressTimer;
 
@@ -15,7 +21,7 @@ export function connectDrawing(drawPage) {
   draw = drawPage;
   addEventListener('pointerdown', beginPress, true);
   addEventListener('keydown', event => { if (event.key === ' ') beginPress(event); }, true);
-  addEventListener('click', () => { isPressed = false; }, true);
+  addEventListener('click', takeClick, true);
   // The click follows in the same task as the release.
   for (const release of ['pointerup', 'pointercancel', 'keyup']) addEventListener(release, () => setTimeout(endPress), true);
 }
@@ -23,7 +29,18 @@ export function connectDrawing(drawPage) {
 /** Draws the page, but not while a button is held down: a button that is replaced before its release gets no click. */
 export function redraw() {
   isDrawingDue = isPressed;
-  if (!isPressed) draw();
+  if (isPressed) return;
+  draw();
+  for (const panel of wantedInView.splice(0)) panel.scrollIntoView();
+}
+
+/**
+ * Draws the page and scrolls to these panels in turn. On a phone, the result of a tap is usually far from it.
+ * @param {...HTMLElement} panels
+ */
+export function reveal(...panels) {
+  wantedInView = panels;
+  redraw();
 }
 
 /**
@@ -45,6 +62,20 @@ export function coalesce(task) {
       isRunning = false;
     }
   };
+}
+
+/**
+ * The first click of a double click can bring another button under the pointer, which the second one must not press.
+ * @param {MouseEvent} event
+ */
+function takeClick(event) {
+  isPressed = false;
+  const name = event.target instanceof Element ? event.target.closest('button')?.dataset.name : undefined;
+  if (event.detail < 2) clicked = name;
+  else if (name !== undefined && name !== clicked) {
+    event.stopPropagation();
+    event.preventDefault();
+  }
 }
 
 /** @param {Event} event */

@@ -4,20 +4,23 @@ import { drawAccount, drawRefusal } from './account.js';
 import { drawApplications } from './applications.js';
 import { command } from './command.js';
 import { closeNotice, connectDetails, drawDetails, drawNotice, drawServerAction, expireDetails, hasNotice } from './details.js';
-import { $, breakable, button, clock, eventText, fill, findControl, h, plain, verbatim } from './dom.js';
-import { openEditor, refreshForecast } from './editor.js';
+import { $, breakable, button, clock, findControl, h, patch, verbatim } from './dom.js';
+import { hideEditor, openEditor, refreshForecast, restoreEditor } from './editor.js';
 import { findService, listProblems, listServices } from './grouping.js';
 import { headline } from './headline.js';
 import { icon } from './icons.js';
 import { drawOutput } from './output.js';
-import { connectDrawing, redraw } from './pacing.js';
-import { cluster, isCutOff, nameOf, partitionOf, partitions, setPicture, via } from './picture.js';
+import { coalesce, connectDrawing, redraw } from './pacing.js';
+import { drawPastDiagram, drawPastEvent } from './past.js';
+import { cluster, isCutOff, nameOf, partitionOf, partitions, setPicture } from './picture.js';
 import { drawProblem, drawProblems } from './problems.js';
 import { connectRoute, route } from './route.js';
+import { SERVICES_IN_TRAY, drawRows, listLinks } from './rows.js';
 import { drawServices, searchServices } from './services.js';
 import { may, refresh, refusal, request, session, start } from './session.js';
+import { leavePast, past, refreshTimeline, replaceTimeline } from './timeline.js';
 import { select, showView, updateView, view } from './views.js';
-import { closeScenario, connectWhatIf, drawOutcomes, drawScenario, leaveScenario, refreshWhatIf, scenario, suppose } from './scenarios.js';
+import { closeScenario, drawOutcomes, drawScenario, leaveScenario, refreshWhatIf, scenario, suppose } from './scenarios.js';
 import { few, list, many, sentence, span } from './words.js';
 
 const OLD_AFTER_MS = 3000;          // without a beat of the daemon its picture is old
@@ -25,20 +28,12 @@ const POLL_MS = 500;
 const POLL_WAIT_MS = 10_000;        // a request on a dead connection is given up after this time
 const DRAW_AGAIN_MS = 900;          // an unchanged state is redrawn at this interval, to update the times shown
 const MOVED_FOR_MS = 10 * 60_000;   // so long a service is marked that has moved
-const NODE_WIDTH_MIN = 150;
-const NODE_WIDTH_FOR_LONG_NAMES = 230;
-const LONG_NAME_LENGTH = 12;
 const LONG_HEADLINE_LENGTH = 70;
-const SERVICES_PER_NODE = 7;        // a node with more links to the table
-const SERVICES_PER_LOW_NODE = 4;    // the same if the nodes need several rows
-const SERVICES_IN_TRAY = 12;
+const READ_AGAIN_MS = 5000;         // the user's role and the history can change without a new picture
 const PAST_AFTER_MS = 1500;           // what has just happened is written down by then
 
 let ages = { now: 0, since_ms: {} };
 let heard = 0;                      // when the last beat came, by this browser's clock
-const networks = new Set();         // a daemon that hears nobody names none, and machines stay where they are
-let events = [];                    // what happened, the oldest first
-let past = null;                    // the cluster after one of them, in place of now
 let wantedVia = null;               // in the demo: the node from which the user chose to view a partition
 let refused = '';                   // why the server does not report the state
 let drawnAt = 0;
@@ -66,13 +61,13 @@ let routedSelection = JSON.stringify(route.selected);
 function takeRoute() {
   if (routedSelection !== JSON.stringify(route.selected)) {
     routedSelection = JSON.stringify(route.selected);
-    past = null;
     closeScenario();
     closeNotice();
     expireDetails();
+    leavePast();
   }
+  if (route.view !== 'cluster') leavePast();
   redraw();
-  showTime();
 }
 
 // On a phone, the details are below the diagram.
@@ -113,13 +108,13 @@ function drawHead(all) {
   const [kind, title] = headline(all);
   if (isOld()) {
     document.title = `? ${cluster.cluster}: no response`;
-    return $('head').replaceChildren(icon('unknown'), h('div', { class: 'summary' },
+    return patch($('head'), icon('unknown'), h('div', { class: 'summary' },
       h('h1', {}, `No response from ${cluster.asked} for ${span(performance.now() - heard)}.`),
       h('p', {}, `The current cluster state is unknown. Last status at ${clock(ages.now)}: ${title}`)));
   }
   document.title = `${{ good: '✓', warning: '▲', bad: '✖' }[kind]} ${cluster.cluster}: ${title}`;
   if ($('head').querySelector('h1')?.textContent !== title) $('spoken').textContent = title;
-  $('head').replaceChildren(icon(kind), h('div', { class: 'summary' }, h('h1', { class: title.length > LONG_HEADLINE_LENGTH && 'long' }, verbatim(title)),
+  patch($('head'), icon(kind), h('div', { class: 'summary' }, h('h1', { class: title.length > LONG_HEADLINE_LENGTH && 'long' }, verbatim(title)),
     h('p', {}, `${sentence(cluster.quorum.reason)} ${cluster.next}`)), drawVotes());
 }
 
@@ -141,52 +136,39 @@ function drawBalancers() {
       .map((value, column) => h('td', { 'data-title': titles[column] }, `${value}`)),
     canAct && h('td', {}, drawServerAction(balancer.name, server)));
   $('balancers').hidden = !balancers.length;
-  $('balancers').replaceChildren(...balancers.flatMap(balancer => [
+  patch($('balancers'), balancers.flatMap(balancer => [
     h('h2', {}, `Servers of ${balancer.name}${balancer.address ? ` at ${balancer.address}` : ''}`),
     h('table', {}, h('tr', {}, [...titles, ...canAct ? ['Action'] : []].map(title => h('th', { scope: 'col' }, title))),
       balancer.servers.map(server => row(balancer, server)))]));
 }
 
-// ---------- the picture: places follow from the configuration alone, so that nothing jumps when something happens
+// ---------- the picture
 
 function drawPicture(all) {
-  for (const node of cluster.nodes) for (const link of Object.keys(node.links)) networks.add(link);
-  const links = [...networks].sort();
-  const hasLongNames = [...cluster.nodes, ...cluster.services].some(each => each.name.length > LONG_NAME_LENGTH);
-  const most = Math.max(1, Math.floor($('picture').offsetWidth / (hasLongNames ? NODE_WIDTH_FOR_LONG_NAMES : NODE_WIDTH_MIN)));
-  const perRow = Math.ceil(cluster.nodes.length / Math.ceil(cluster.nodes.length / most));
-  const listed = perRow < cluster.nodes.length ? SERVICES_PER_LOW_NODE : SERVICES_PER_NODE;
-  const rows = [];
-  for (let at = 0; at < cluster.nodes.length; at += perRow) {
-    rows.push(h('div', { class: `row${perRow < cluster.nodes.length ? ' low' : ''}`, '--columns': perRow, '--links': links.length },
-      links.map((link, index) => h('div', { class: 'rail', style: { top: `${16 + index * 10}px` } }, h('span', {}, link))),
-      cluster.nodes.slice(at, at + perRow).map((node, index, row) => drawNode(node, all, links, listed, row[index - 1]))));
-  }
+  const rows = drawRows(cluster.nodes, (node, listed, neighbour) => drawNode(node, all, listLinks(), listed, neighbour));
   const nowhere = all.filter(service => ownerOf(service) === 0);
   const inTray = chooseShown(nowhere, SERVICES_IN_TRAY + 1);
   const trayItems = [inTray.map(drawService), inTray.length < nowhere.length && `and ${nowhere.length - inTray.length} more`];
   const running = all.filter(service => service.state === 'running');
   const failing = running.filter(service => service.isFailing).map(service => service.worst);
-  const tray = past?.isBlind ? ['This node had no quorum, so it ran no services. The state of the other nodes at that time is unknown.']
-    : past ? [nowhere.length ? 'Not running, or state unknown:' : 'All services were running.', ...trayItems]
-    : !cluster.quorum.quorate && scenario?.then?.quorate ? ['With quorum, services could run here again.']
+  const tray = !cluster.quorum.quorate && scenario?.then?.quorate ? ['With quorum, services could run here again.']
     : !cluster.quorum.quorate && partitions().length ? []
     : !cluster.quorum.quorate ? [icon('bad'), 'This node has no quorum, so it starts no services. The state of the other nodes is unknown.']
     : nowhere.length ? [nowhere.every(service => service.state === 'backup') ? 'Backup:' : 'Not running:', ...trayItems]
     : running.length < all.length && !scenario ? [icon('warning'), `${running.length} of ${many(all.length, 'service')} running.`]
     : failing.length ? [icon('warning'), `${running.length} of ${many(all.length, 'service')} running. Not healthy: ${few(failing, 'service')}.`]
     : all.length ? [icon('good'), all.length === 1 ? 'The service is running.' : all.length === 2 ? 'Both services are running.' : `All ${all.length} services are running.`] : ['No services are configured.'];
-  $('picture').className = `panel${scenario ? ' scenario' : past ? ' past' : ''}${isOld() ? ' old' : ''}`;
-  $('picture').replaceChildren(drawBar(), ...rows, ...cluster.witness && !past ? [drawWitness(cluster.witness)] : [],
+  $('picture').className = `panel${scenario ? ' scenario' : ''}${isOld() ? ' old' : ''}`;
+  patch($('picture'), drawBar(), rows, cluster.witness && drawWitness(cluster.witness),
     h('div', { class: 'nowhere' }, tray.map(part => typeof part === 'string' ? h('span', {}, part) : part)),
-    h('ul', { class: 'partitions', 'aria-label': 'Partitions' }, !scenario && !past && partitions().map(drawPartition)));
+    h('ul', { class: 'partitions', 'aria-label': 'Partitions' }, !scenario && partitions().map(drawPartition)));
 }
 
 // Returns all services if they fit. Otherwise returns the most urgent ones, which include every failing one.
 function chooseShown(services, room) {
   if (services.length <= room) return services;
-  const isFailing = service => service.isFailing && !past;
-  const rank = service => isFailing(service) ? -1 : scenario || past ? cameFrom(service) ? 0 : 1 : service.urgency - (cameFrom(service) ? 0.5 : 0);
+  const isFailing = service => service.isFailing;
+  const rank = service => isFailing(service) ? -1 : scenario ? cameFrom(service) ? 0 : 1 : service.urgency - (cameFrom(service) ? 0.5 : 0);
   return services.toSorted((one, other) => rank(one) - rank(other)).slice(0, Math.max(room - 1, services.filter(isFailing).length));
 }
 
@@ -213,28 +195,26 @@ function viewFrom(node) {
 function drawBar() {
   if (isOld()) return h('div', { class: 'bar' }, h('strong', {}, `Stale: last updated at ${clock(ages.now)}`));
   if (scenario) return h('div', { class: 'bar' }, h('div', {}, h('strong', {}, `What if ${scenario.title}? `), verbatim(scenario.result)), button('back to now', { class: 'act', onclick: leaveScenario }, 'Back to live view'));
-  if (past) return h('div', { class: 'bar' }, h('strong', {}, `State at ${clock(past.at)}`), button('back to now', { class: 'act', onclick: leavePast }, 'Back to live view'));
   return h('div', { class: 'bar' }, h('strong', {}, 'Live'), h('span', { class: 'dim' }, `${clock(ages.now)}, as seen by ${cluster.asked}`));
 }
 
 // In a scenario, nodes and services stand where they would be.
-const isThere = node => past ? past.members?.includes(node.name) ?? true : scenario?.then ? scenario.then.members.includes(node.id) : node.state === 'member';
+const isThere = node => scenario?.then ? scenario.then.members.includes(node.id) : node.state === 'member';
 const changeOf = service => scenario?.then?.changes.find(change => change.name === service.name);
-const idOf = name => cluster.nodes.find(node => node.name === name)?.id ?? 0;
-const ownerOf = service => past ? past.isBlind ? 0 : idOf(past.owners[service.name]) : changeOf(service) ? changeOf(service).to : service.owner;
+const ownerOf = service => changeOf(service) ? changeOf(service).to : service.owner;
 
 function drawNode(node, all, links, listed, neighbour) {
-  const isLive = !scenario && !past;
+  const isLive = !scenario;
   const cutOff = isLive && isCutOff(node);
   const there = cutOff || isThere(node);
-  const hasQuorum = past ? true : scenario?.then ? scenario.then.quorate : cluster.quorum.quorate && !cutOff;
+  const hasQuorum = scenario?.then ? scenario.then.quorate : cluster.quorum.quorate && !cutOff;
   const isAfterCut = isLive && neighbour && partitionOf(node) && partitionOf(neighbour) && partitionOf(node) !== partitionOf(neighbour);
   const unready = isLive && there && hasQuorum ? all.filter(service => service.notReady.some(each => each.node === node.id)) : [];
   const own = all.filter(service => ownerOf(service) === node.id);
   const left = all.filter(service => ownerOf(service) !== node.id && cameFrom(service) === node.name);
   const named = chooseShown(own, listed);
   const more = `and ${own.length - named.length} more`;
-  const how = past ? there ? '' : 'was missing' : !there ? scenario ? 'would be missing' : `${{ 'held-out': 'not admitted', unreachable: { left: 'stopped', ended: 'daemon down' }[node.absence] ?? 'unreachable' }[node.state]} for ${span(ages.since_ms[node.name] ?? 0)}`
+  const how = !there ? scenario ? 'would be missing' : `${{ 'held-out': 'not admitted', unreachable: { left: 'stopped', ended: 'daemon down' }[node.absence] ?? 'unreachable' }[node.state]} for ${span(ages.since_ms[node.name] ?? 0)}`
     : !hasQuorum ? 'no quorum' : node.standby ? 'standby' : own.length === 0 && all.length ? 'idle' : '';
   return h('div', { class: `node${there ? hasQuorum ? '' : ' silent' : ' missing'}`, 'aria-current': node.id === selectedNode()?.id },
     isAfterCut && h('span', { class: 'cut' }),
@@ -253,11 +233,10 @@ function drawNode(node, all, links, listed, neighbour) {
 }
 
 function cameFrom(service) {
-  if (past) return past.from[service.name] ?? null;
   const change = changeOf(service);
   if (change) return change.from ? nameOf(change.from) : null;
   const last = moved.get(service.name);
-  return !scenario && last && Date.now() - last.at < MOVED_FOR_MS ? last.from : null;
+  return !scenario && last && last.from !== nameOf(service.owner) && Date.now() - last.at < MOVED_FOR_MS ? last.from : null;
 }
 
 // The role, the sync state and the lag of one copy of a resource with roles.
@@ -267,9 +246,9 @@ function describeCopy(copy) {
   return [copy.role, copy.sync_state.replace('-', ' '), behind, replay, copy.pending_restart && 'pending restart', copy.position].filter(Boolean).join(', ');
 }
 
-// The present state says nothing about the past, or about a service that the scenario changes.
+// The present state says nothing about a service that the scenario changes.
 function drawService(service) {
-  const isPresent = !past && !changeOf(service);
+  const isPresent = !changeOf(service);
   const from = cameFrom(service);
   const status = `${service.isFailing && service.parts.length > 1 ? `${service.worst} ` : ''}${service.status}`;
   const note = isPresent && service.status !== 'running' ? status : isPresent && service.copy ? describeCopy(service.copy) : from && ownerOf(service) ? `from ${from}` : null;
@@ -282,20 +261,20 @@ function drawService(service) {
 // ---------- details, and what if
 
 function drawSide(all) {
-  if (isOld()) return $('side').replaceChildren(h('section', {}, h('h2', {}, 'What to do'), h('p', {}, `Check that membershipd is running on ${cluster.asked}, or run this on another node:`), command('mbr status'),
+  if (past) return patch($('side'), drawPastEvent(past));
+  if (isOld()) return patch($('side'), h('section', {}, h('h2', {}, 'What to do'), h('p', {}, `Check that membershipd is running on ${cluster.asked}, or run this on another node:`), command('mbr status'),
     session?.user ? h('p', {}, 'If this address has moved to another node, reload the page to accept the certificate of that node.') : null));
-  if (past) return $('side').replaceChildren(h('section', {}, h('h2', {}, new Date(past.at).toLocaleString([], { hourCycle: 'h23' })), h('h3', {}, eventText(past)), past.reason && h('p', {}, verbatim(past.reason))));
   const [node, service] = [selectedNode(), selectedService()];
-  fill($('side'), drawNotice(), scenario ? drawScenario(scenario) : node ? drawMachine(node, all) : service ? drawReason(service) : route.selected ? drawUnknown(route.selected) : drawOutcomes());
+  patch($('side'), drawNotice(), scenario ? drawScenario(scenario) : node ? drawMachine(node, all) : service ? drawReason(service) : route.selected ? drawUnknown(route.selected) : drawOutcomes());
 }
 
-const drawUnknown = ({ kind, name }) => h('section', {}, h('h2', {}, 'Not found'), h('p', {}, verbatim(`This cluster has no ${kind} named ${name}.`)),
-  h('div', { class: 'acts' }, button('deselect', { class: 'act', onclick: deselect }, 'Close')));
+const drawUnknown = ({ kind, name }) => h('section', {}, h('h2', {}, 'Not found'), h('p', {}, verbatim(`This cluster has no ${kind} named ${name}.`)), drawClose());
+const drawClose = () => button('deselect', { class: 'act close', 'aria-label': 'Close the details', onclick: deselect }, 'Close');
 
 function drawMachine(node, all) {
   const own = all.filter(service => service.owner === node.id);
   const ask = (question, title, label) => button(question, { class: 'act', onclick: () => suppose(question, title) }, label);
-  return h('section', {}, h('h2', {}, 'Node'), h('h3', {}, node.name),
+  return h('section', {}, h('h2', {}, 'Node'), h('h3', {}, node.name), drawClose(),
     h('p', {}, own.length ? `Runs ${list(own.slice(0, 12).map(service => service.label))}${own.length > 12 ? ` and ${own.length - 12} more` : ''}.` : 'Runs no services.'),
     Object.entries(node.links).map(([link, state]) => h('p', { class: 'dim' }, `Link ${link}: ${state}`)),
     all.flatMap(service => service.notReady).filter(each => each.node === node.id).map(each => drawNotReady(`Not ready for ${each.part}`, each)),
@@ -303,7 +282,7 @@ function drawMachine(node, all) {
     h('h2', {}, `What if ${node.name} …`),
     h('div', { class: 'acts' }, node.state === 'member'
       ? [ask(`power=${node.id}`, `${node.name} loses power`, 'loses power'), node.standby ? ask(`online=${node.id}`, `${node.name} leaves standby`, 'leaves standby') : ask(`standby=${node.id}`, `${node.name} enters standby`, 'enters standby for maintenance'),
-        [...networks].sort().map(link => ask(`cable=${node.id}/${link}`, `link ${link} of ${node.name} fails`, `loses link ${link}`))]
+        listLinks().map(link => ask(`cable=${node.id}/${link}`, `link ${link} of ${node.name} fails`, `loses link ${link}`))]
       : ask(`back=${node.id}`, `${node.name} rejoins`, 'rejoins')));
 }
 
@@ -320,7 +299,7 @@ function drawReason(service) {
     service.notReady.map(each => drawNotReady(`${nameOf(each.node)} is not ready for ${each.part}`, each)),
     command(`mbr why ${service.worst}`),
   ];
-  return h('section', {}, h('h2', {}, 'Service'), h('h3', {}, service.label),
+  return h('section', {}, h('h2', {}, 'Service'), h('h3', {}, service.label), drawClose(),
     h('p', { class: 'status' }, icon(service.shape), service.owner ? `${service.status} on ${nameOf(service.owner)}` : service.status),
     session && service.parts.length > 1 && [h('h2', {}, 'Resources'), h('div', { class: 'acts' }, service.parts.map(name =>
       button(`part ${name}`, { class: 'act view', 'aria-pressed': `${name === part}`, onclick: () => select({ kind: 'service', name }) }, name)))],
@@ -333,67 +312,30 @@ function drawReason(service) {
         : button('stop', { class: 'act', onclick: () => suppose(`stop=${encodeURIComponent(service.name)}`, `${service.name} is stopped`) }, 'is stopped')));
 }
 
-// ---------- what happened, the latest first, and how the cluster was then
-
-async function readPast() {
-  const history = await request(`history${via('?')}`).then(answer => answer.ok ? answer.json() : null).catch(() => null);
-  if (history) ({ events } = history);
-  $('no-events').textContent = events.length ? '' : history ? 'No events have been recorded yet.' : 'The history could not be read.';
-  if (!history) return;
-  $('events').replaceChildren(...events.map((event, place) =>
-    h('li', { class: event.failure ? 'bad' : '' }, button(`event ${event.at}`, { class: 'dim', title: new Date(event.at).toLocaleString(), 'aria-label': `show the state at ${clock(event.at)}`, onclick: () => goTo(place) }, clock(event.at)),
-      h('span', {}, eventText(event), event.silent_ms > 0 && `, downtime ${span(event.silent_ms)}`, event.kind !== 'files' && event.reason && h('span', { class: 'dim' }, verbatim(` · ${event.reason.replace(/\.$/, '')}`))))).reverse());
-  showTime();
-}
-
-// The line of time: one step for each event, and the last one is now.
-function showTime() {
-  const slider = $('time');
-  slider.max = events.length;
-  slider.value = past ? events.findIndex(event => event.at === past.at && event.text === past.text) : events.length;
-  slider.setAttribute('aria-valuetext', past ? `${clock(past.at)}: ${plain(past.text)}` : 'now');
-}
-
-function goTo(place) {
-  closeScenario();
-  past = null;
-  if (place < events.length) {
-    past = { ...events[place], members: null, owners: {}, from: {} };   // who was there is not known before the first change that is told
-    for (const event of events.slice(0, place + 1)) {
-      if (event.members.length) past.members = event.members;
-      if (['quorum', 'no-quorum'].includes(event.kind)) past.isBlind = event.kind === 'no-quorum';
-      const before = past.owners[event.service];
-      past.from = before && before !== event.owner ? { [event.service]: before } : {};
-      if (event.service !== undefined) past.owners[event.service] = event.owner;
-    }
-  }
-  showTime();
-  redraw();
-}
-const leavePast = () => goTo(events.length);
-$('time').addEventListener('input', () => goTo(Number($('time').value)));
-
 // ---------- drawing, and what comes from the daemon
 
 function draw() {
   drawRefusal();
-  if (refusal) return;
+  if (refusal) return hideEditor();
+  restoreEditor();
   if (!cluster) return isOld() && drawSilence();
   drawnAt = performance.now();
   if (updateView() && view === 'configuration') openEditor();
-  if (view !== 'cluster') past = null;
+  if (past) closeScenario();
   drawAccount(cluster.cluster, isOld() ? cluster.asked : null);
   const focus = document.activeElement?.dataset?.name;
   const all = listServices();
   drawHead(all);
   drawProblems(isOld() ? [] : listProblems());
   drawBalancers();
-  if (view === 'cluster') drawPicture(all);
-  else $('picture').replaceChildren();
+  if (view !== 'cluster') patch($('picture'));
+  else if (past) drawPastDiagram(past);
+  else drawPicture(all);
   drawTable(all);
   if (view === 'applications') drawApplications();
   if (view === 'cluster' || view === 'services') drawSide(all);
   drawOutput(session && selectedService() && !past && !isOld() ? selectedPart(selectedService()) : null);
+  document.body.classList.toggle('in-past', past !== null);
   document.body.classList.toggle('inspecting', Boolean(route.selected || scenario || past || hasNotice()));
   if (focus) findControl(focus)?.focus({ preventScroll: true });
   revealSelection();
@@ -402,7 +344,7 @@ function draw() {
 // The page was opened while its daemon was down.
 function drawSilence() {
   drawAccount('', '');
-  $('head').replaceChildren(icon('unknown'), h('div', { class: 'summary' }, h('h1', {}, 'Connecting to the daemon: no response.'),
+  patch($('head'), icon('unknown'), h('div', { class: 'summary' }, h('h1', {}, 'Connecting to the daemon: no response.'),
     h('p', {}, 'The cluster state is unknown. Check that membershipd is running on this node, or use another node.'), refused ? h('p', {}, refused) : null));
 }
 
@@ -417,11 +359,10 @@ function takePicture(next) {
   if (wantedVia && !partitions().length) viewFrom(null);
   expireDetails();
   refreshWhatIf();
+  if (!isSameSource) replaceTimeline();
   redraw();
-  refresh();
   refreshForecast();
-  if (!isSameSource) readPast();   // each node has its own history
-  setTimeout(() => { readPast(); expireDetails(); }, PAST_AFTER_MS);
+  setTimeout(() => { refreshTimeline(); expireDetails(); }, PAST_AFTER_MS);
 }
 
 function take(event) {
@@ -448,16 +389,17 @@ async function listen() {
 connectDrawing(draw);
 connectRoute(takeRoute);
 connectDetails(suppose);
-connectWhatIf(() => { past = null; showTime(); });
 start(redraw).then(listen);
 setInterval(() => { if (isOld()) redraw(); }, 1000);
+setInterval(coalesce(async () => { if (!refusal) await refresh(); }), READ_AGAIN_MS);
+setInterval(() => { if (cluster && !refusal && view === 'cluster') refreshTimeline(); }, READ_AGAIN_MS);
 
 addEventListener('resize', redraw);
 document.addEventListener('keydown', event => {
   if (view === 'configuration' || view === 'applications') return;
-  if (event.key === 'Escape') { if (closeNotice()) redraw(); else if (past) leavePast(); else if (scenario) leaveScenario(); else if (route.selected) deselect(); }
+  if (event.key === 'Escape') { if (past) leavePast(); else if (closeNotice()) redraw(); else if (scenario) leaveScenario(); else if (route.selected) deselect(); }
   const step = { ArrowLeft: -1, ArrowRight: 1 }[event.key];
-  const names = [...document.querySelectorAll('.name')];
+  const names = [...document.querySelectorAll('button.name')];
   const at = names.indexOf(event.target.closest?.('.name'));
   if (step && at >= 0) { names[at + step]?.focus(); event.preventDefault(); }
 });

@@ -1,6 +1,6 @@
 // The state of the cluster that the daemon has reported last.
 
-/** @typedef {{ id: number, name: string, state: string }} ClusterNode */
+/** @typedef {{ id: number, name: string, state: string, links: Record<string, string> }} ClusterNode */
 /** @typedef {{ node: number, code: string, reason: string }} NotReady */
 /** @typedef {{ text: string, command: string, on: string }} Remedy */
 /** @typedef {{ id: string, level: string, text: string, next: string, command: string, on: string, remedies: Remedy[] }} Problem */
@@ -28,6 +28,7 @@
  * @property {string} cluster
  * @property {string} asked The node whose view this is.
  * @property {string} state
+ * @property {string[]} down_services The daemon's finding, by the names that users reach.
  * @property {{ quorate: boolean }} quorum
  * @property {ClusterNode[]} nodes
  * @property {Resource[]} services

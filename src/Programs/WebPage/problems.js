@@ -1,8 +1,10 @@
 // The cards of the problems, and the list of notes.
 import { command } from './command.js';
-import { $, button, h, rich, verbatim } from './dom.js';
+import { $, button, h, patch, rich, verbatim } from './dom.js';
 import { findService, findSubject } from './grouping.js';
-import { redraw } from './pacing.js';
+import { redraw, reveal } from './pacing.js';
+import { closeScenario } from './scenarios.js';
+import { leavePast } from './timeline.js';
 import { select } from './views.js';
 import { many } from './words.js';
 
@@ -21,11 +23,10 @@ export function drawProblems(all) {
   const toggle = () => { showsAll = !showsAll; redraw(); };
   const label = showsAll ? 'Show fewer problems' : `Show ${many(folded, 'more problem')}`;
   $('problems').className = showsAll && folded > 0 ? 'all' : '';
-  $('problems').replaceChildren(...problems.slice(0, showsAll ? problems.length : PROBLEMS_SHOWN).map(drawCard));
-  $('fold').replaceChildren(
-    ...folded > 0 ? [button('fold', { class: 'act', 'aria-expanded': `${showsAll}`, onclick: toggle }, label)] : []);
-  $('notes').replaceChildren(
-    ...notes.length ? [h('h2', {}, 'Notes'), h('ul', {}, notes.map(note => h('li', { class: note.level }, drawProblem(note))))] : []);
+  patch($('problems'), problems.slice(0, showsAll ? problems.length : PROBLEMS_SHOWN).map(drawCard));
+  patch($('fold'), folded > 0 && button('fold', { class: 'act', 'aria-expanded': `${showsAll}`, onclick: toggle }, label));
+  patch($('notes'), notes.length > 0
+    && [h('h2', {}, 'Notes'), h('ul', {}, notes.map(note => h('li', { class: note.level, 'data-key': note.id }, drawProblem(note))))]);
 }
 
 /**
@@ -47,6 +48,14 @@ export function drawProblem(problem) {
 function drawCard(problem) {
   const name = findSubject(problem);
   const link = name !== undefined && findService(name)
-    && button(`show ${problem.id}`, { class: 'act', onclick: () => select({ kind: 'service', name }) }, `Show ${name}`);
-  return h('li', { class: problem.level }, drawProblem(problem), link && h('div', { class: 'acts' }, link));
+    && button(`show ${problem.id}`, { class: 'act', onclick: () => show(name) }, `Show ${name}`);
+  return h('li', { class: problem.level, 'data-key': problem.id }, drawProblem(problem), link && h('div', { class: 'acts' }, link));
+}
+
+/** @param {string} name */
+function show(name) {
+  leavePast();
+  closeScenario();
+  select({ kind: 'service', name });
+  reveal($('side'));
 }

@@ -8,12 +8,14 @@ import { many } from './words.js';
 let searched = '';
 
 /**
- * @param {Resource[]} resources
+ * @param {Resource[] | null} resources Null if the draft is not valid YAML.
  * @param {(resource: Resource) => unknown} change
  * @param {(resource: Resource) => unknown} remove
  */
 export function drawResourceList(resources, change, remove) {
+  if (!resources) return h('p', { class: 'error' }, 'The resources cannot be listed, because the file has a syntax error.');
   if (!resources.length) return h('p', {}, 'The draft has no resources.');
+  const all = resources;
   const search = h('input', {
     type: 'search', 'aria-label': 'Search the resources', placeholder: 'Name, type or setting', autocomplete: 'off', spellcheck: 'false',
     value: searched, oninput: drawRows,
@@ -31,9 +33,9 @@ export function drawResourceList(resources, change, remove) {
   function drawRows() {
     searched = search.value;
     const terms = searched.toLowerCase().split(/\s+/).filter(Boolean);
-    const found = resources.filter(({ name, type, settings }) =>
+    const found = all.filter(({ name, type, settings }) =>
       terms.every(term => [name, type, ...settings.flat()].some(word => word.toLowerCase().includes(term))));
-    count.textContent = `${terms.length ? `${found.length} of ` : ''}${many(resources.length, 'resource')}`;
+    count.textContent = `${terms.length ? `${found.length} of ` : ''}${many(all.length, 'resource')}`;
     fill(rows, found.map(drawRow));
   }
 

@@ -1,12 +1,12 @@
 // What-if questions, which the daemon answers by the cluster's own rules, and the button that carries out a simulated action.
 import { command } from './command.js';
 import { closeNotice, run } from './details.js';
-import { announce, breakable, button, h, verbatim } from './dom.js';
+import { $, announce, breakable, button, h, verbatim } from './dom.js';
 import { icon } from './icons.js';
-import { coalesce, redraw } from './pacing.js';
+import { coalesce, redraw, reveal } from './pacing.js';
 import { cluster, nameOf, via } from './picture.js';
 import { may, send } from './session.js';
-import { view } from './views.js';
+import { leavePast } from './timeline.js';
 import { few, sentence, span } from './words.js';
 
 /**
@@ -61,15 +61,8 @@ export let scenario = null;
 let outcomes = null;
 let outcomesAreQuorate = false;
 
-let onAsked = () => {};
-
 const refreshScenario = coalesce(simulateScenario);
 const refreshOutcomes = coalesce(simulateOutcomes);
-
-/** @param {() => void} asked Called before a new question is drawn. */
-export function connectWhatIf(asked) {
-  onAsked = asked;
-}
 
 /** Repeats the simulations, because the cluster has changed. The previous results stay on the screen meanwhile. */
 export function refreshWhatIf() {
@@ -85,8 +78,8 @@ export function refreshWhatIf() {
 export function suppose(question, title, remark = '') {
   closeNotice();
   scenario = { question, title, remark, result: 'simulating …' };
-  onAsked();
-  redraw();
+  leavePast();
+  reveal($('side'));
   refreshScenario();
 }
 
@@ -107,14 +100,14 @@ export function drawScenario(shown) {
     h('p', {}, verbatim(result)), remark ? h('p', {}, remark) : null,
     then && [
       then.notes.map(note => h('p', {}, verbatim(note))),
-      then.changes.length > 0 && h('table', {}, then.changes.slice(0, CHANGES_SHOWN).map(drawChange)),
+      then.changes.length > 0 && h('div', { class: 'bounded' }, h('table', {}, then.changes.slice(0, CHANGES_SHOWN).map(drawChange))),
       then.changes.length > CHANGES_SHOWN && h('p', { class: 'dim' }, `And ${then.changes.length - CHANGES_SHOWN} more.`),
       then.command && [command(then.command), may('operate') && cluster.quorum.quorate && drawApply(shown, then)],
       // This sentence changes with other services, so it comes after the button, which then keeps its place.
       h('p', { class: 'afterwards' }, `Afterwards: ${sentence(then.quorum)} ${then.next}`),
       !then.command && h('p', { class: 'dim' }, 'This is only a simulation. The cluster has not been changed.'),
     ],
-    view === 'services' && h('div', { class: 'acts' }, button('back to now', { class: 'act', onclick: leaveScenario }, 'Close')));
+    h('div', { class: 'acts' }, button('close scenario', { class: 'act', onclick: leaveScenario }, 'Close')));
 }
 
 /** Nodes with the same result share a row, and bad results come first. */
@@ -222,15 +215,15 @@ function describeResult({ quorate, changes }) {
     changes.some(test) && `${few(changes.filter(test).map(change => change.name), 'service')} ${predicate}`;
   const silent = changes.filter(change => change.to && change.silent_ms > 0);
   const clauses = [
-    ...silent.length ? [describe(change => silent.includes(change), `down for ${describeDowntime(silent)}`)] : [
-      describe(({ from, to }) => from && to && from !== to, 'moved to another node'),
-      describe(({ from, to }) => from && from === to, 'restarted'),
-      describe(({ from, to }) => !from && to, 'started'),
+    ...silent.length ? [describe(change => silent.includes(change), `would be down for ${describeDowntime(silent)}`)] : [
+      describe(({ from, to }) => from && to && from !== to, 'would move to another node'),
+      describe(({ from, to }) => from && from === to, 'would restart'),
+      describe(({ from, to }) => !from && to, 'would start'),
     ],
-    describe(change => !change.to && change.needs_operator, 'down until an operator acts'),
-    describe(change => !change.to && !change.needs_operator, 'not running on any node'),
+    describe(change => !change.to && change.needs_operator, 'would be down until an operator acts'),
+    describe(change => !change.to && !change.needs_operator, 'would not run on any node'),
   ].filter(Boolean);
-  return clauses.length ? `${clauses.join('; ')}.` : 'No services move.';
+  return clauses.length ? `${clauses.join('; ')}.` : 'No service would move.';
 }
 
 /** @param {Change[]} changes */

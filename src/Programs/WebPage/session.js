@@ -28,6 +28,7 @@ export let session = null;
 export let refusal = null;
 
 let onChange = () => {};
+let hasWork = () => false;
 
 /** Why this tab's previous session has ended. */
 let farewell = sessionStorage.getItem(FAREWELL_KEY) || null;
@@ -43,6 +44,11 @@ const getSecret = () => localSecret ?? (location.protocol === 'https:' ? localSt
  * @returns {Session['nodes']}
  */
 export const listNodes = () => session?.nodes ?? (getSecret() && !localSecret ? JSON.parse(localStorage.getItem(NODES_KEY) ?? '[]') : []);
+
+/** @param {() => boolean} test Returns whether a reload would lose something that the user has typed. */
+export function watchWork(test) {
+  hasWork = test;
+}
 
 /** @param {string} role */
 export const may = role => session?.roles.includes(role) ?? false;
@@ -105,7 +111,7 @@ export async function logIn(link) {
     resumeRoute();
   }
   await (answer.ok ? useNewToken() : refresh());
-  if (!answer.ok && !session) refuse(answer.status === UNAUTHORIZED ? 'The link is incomplete.' : answer.text);
+  if (!answer.ok && (!session || refusal !== null)) refuse(answer.status === UNAUTHORIZED ? 'The link is incomplete.' : answer.text);
 }
 
 export async function logOut() {
@@ -128,9 +134,12 @@ export function continueAt(url) {
   });
 }
 
-/** @param {string} reason */
+/**
+ * A tab with unsaved work remembers its ended session, so that the next login shows whether the same user continues.
+ * @param {string} reason
+ */
 function refuse(reason) {
-  if (session) return clearTab(reason);
+  if (session && !hasWork()) return clearTab(reason);
   refusal = reason.trim();
   rememberRoute();
   onChange();

@@ -3,6 +3,9 @@
 /** A longer list of names is counted instead, where space is short. */
 const LIST_LENGTH_MAX = 48;
 
+/** Orders n2 before n10. */
+export const compareNames = new Intl.Collator('en', { numeric: true }).compare;
+
 /** @param {string[]} names */
 export const list = names => names.length < 2 ? names.join('') : `${names.slice(0, -1).join(', ')} and ${names.at(-1)}`;
 

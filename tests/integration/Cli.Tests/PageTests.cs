@@ -1,6 +1,9 @@
 using System.Net;
 using System.Text.Json;
+using Grpc.Core;
+using Membership.Changes;
 using Membership.Client;
+using Membership.Grpc.Errors;
 using Membership.Page;
 using Membership.V1;
 using Membership.Web;
@@ -110,6 +113,12 @@ public sealed class PageTests
     }
 
     [Fact]
+    public void State_names_the_services_that_the_daemon_finds_down() => Assert.Contains(
+        "\"down_services\":[\"web\"]",
+        new WebPageJsonSerializer(showsReasons: false).SerializeSnapshot(new GetStatusResponse { DownServices = { "web" } }, _table, null),
+        StringComparison.Ordinal);
+
+    [Fact]
     public void List_of_a_draft_hides_passwords_that_its_form_keeps()
     {
         var resource = Assert.Single(DraftResource.ListAll(
@@ -119,6 +128,50 @@ public sealed class PageTests
         Assert.DoesNotContain("s3cret", resource.Summary, StringComparison.Ordinal);
         Assert.All(resource.Settings, static setting => Assert.Contains("s3cret", setting[1], StringComparison.Ordinal));
     }
+
+    [Theory]
+    [InlineData("add", "{ name: db, type: ip }", "already has a resource named db")]
+    [InlineData("set", "{ name: db, type: ip }, { name: db, type: process }", "several resources named db")]
+    [InlineData("remove", "{ name: db, type: ip }, { name: db, type: process }", "several resources named db")]
+    public void Edit_of_a_draft_never_confuses_two_resources_of_one_name(string verb, string resources, string refusal)
+    {
+        var draft = new PageDraft($"resources: [{resources}]", 0, new PageEdit(verb, "db", "process", ["user=db"], []));
+
+        Assert.Contains(refusal, Assert.Throws<ChangeException>(() => DraftEdits.Apply("file", draft)).Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task History_passes_its_filters_on_and_reports_the_findings_of_the_daemon()
+    {
+        GetHistoryRequest? asked = null;
+        await using var page = await RunningPage.StartAsync(
+            new FakeDaemon
+            {
+                OnGetHistory = request =>
+                {
+                    asked = request;
+                    return new() { Older = "5", Events = { new HistoryEvent { IsFault = true }, new HistoryEvent { Kind = "failure" } } };
+                },
+            },
+            sendToken: true);
+
+        var history = JsonElement.Parse(await page.Browser.GetStringAsync("history?before=9&about=web&faults=1&fold=1"));
+
+        Assert.Equal(new GetHistoryRequest { Last = 60, Before = "9", About = "web", OnlyFaults = true, FoldCrashLoops = true }, asked);
+        Assert.Equal("5", history.GetProperty("older").GetString());
+        Assert.Equal(
+            [true, false], history.GetProperty("events").EnumerateArray().Select(each => each.GetProperty("failure").GetBoolean()));
+    }
+
+    [Fact]
+    public Task Timeout_is_reported_as_a_sentence() =>
+        AssertRefusalAsync(new RpcException(new(StatusCode.DeadlineExceeded, "")), "The daemon did not respond in time.");
+
+    [Fact]
+    public Task Denial_does_not_name_the_method() => AssertRefusalAsync(
+        RichError.Of(StatusCode.PermissionDenied, "PERMISSION_DENIED", "a.Service/Get requires the role read", ("method", "a.Service/Get"))
+            .ToException(),
+        "This request requires the role read");
 
     [Fact]
     public async Task Apply_with_only_a_log_position_is_rejected_at_any_other_position()
@@ -169,6 +222,15 @@ public sealed class PageTests
     [Fact]
     public Task Stop_is_rejected_if_the_service_would_now_keep_running() =>
         AssertApplyAsync(HttpStatusCode.Conflict, "stop=web", () => _outcome.Resources.Resources[0].Owner = 1);
+
+    private static async Task AssertRefusalAsync(RpcException error, string expected)
+    {
+        await using var page = await RunningPage.StartAsync(new FakeDaemon { OnGetHistory = _ => throw error }, sendToken: true);
+
+        using var response = await page.Browser.GetAsync("history");
+
+        Assert.Equal($"{expected}\n", await response.Content.ReadAsStringAsync());
+    }
 
     /// <summary>Asks for the forecast of an action, changes the cluster, and applies the action with the forecast's position.</summary>
     private async Task AssertApplyAsync(HttpStatusCode expected, string action, Action change)

@@ -59,6 +59,9 @@ internal sealed class WebPageHandler(
     Task<GetHistoryResponse> IPageSource.ReadHistoryAsync(uint? node, GetHistoryRequest request, CancellationToken cancellationToken) =>
         Task.Run(() => Disclosure.Withhold(history.ReadEvents(request)), cancellationToken);
 
+    Task<GetStateAtResponse> IPageSource.ReadStateAsync(uint? node, GetStateAtRequest request, CancellationToken cancellationToken) =>
+        Task.Run(() => history.ReadState(request), cancellationToken);
+
     async Task<(SimulateResponse Outcome, string Command)> IPageSource.SimulateAsync(
         uint? node, IReadOnlyList<(string Name, string Value)> query, CancellationToken cancellationToken) =>
         (Disclosure.Withhold(await whatIf.SimulateAsync(WhatIfQueryParser.Parse(query), cancellationToken)), "");

@@ -80,7 +80,7 @@ public sealed class BrowserLoginTests(ITestOutputHelper output) : IDisposable
             "press node 3", "see .settings fence level 1", "press Test the fence devices", "press Test the fence devices",
             "see .notice n3 is on according to its fence devices", "look fence-test",
             "press log", "see .settings <img src=x onerror=alert(1)>", "miss #side Clear failures", "miss #side Move to n3",
-            "press Restart", "see #side log restarted", "press Apply in lab: log is restarted", "see .notice accepted",
+            "press Restart", "see #side log would restart", "press Apply in lab: log is restarted", "see .notice accepted",
             "see #events an operator restarted it");
         Lab.Run("n3", "pkill -xf 'sleep 100000'");
         await browser.CheckAsync(

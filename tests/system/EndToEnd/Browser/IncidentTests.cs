@@ -25,14 +25,14 @@ public sealed class IncidentTests
     public async Task Ten_of_ten_moves_succeed_and_the_crashing_service_never_looks_healthy()
     {
         await using var pages = await PageCluster.StartAsync("", Resources);
-        await using var browser = await LogInAsync(pages, await pages.CreateLinkAsync(1));
+        await using var browser = await LogInAsync(pages);
         await browser.CheckAsync(
             "see h1 job has been failing.", "always h1 job", "always #picture:has(.service:is(.warning,.bad)[title=job]) job", "press web");
 
         for (var move = 0; move < 10; move++)
         {
             var node = move % 2 == 0 ? "n3" : "n1";
-            await browser.CheckAsync($"press Move to {node}", "see #side web moved to another node.");
+            await browser.CheckAsync($"press Move to {node}", "see #side web would move to another node.");
             await WaitForCrashAsync(pages);
             await browser.CheckAsync(
                 "miss #side has changed", $"click Apply in loopback: web moves to {node}", "see .notice accepted",
@@ -44,7 +44,7 @@ public sealed class IncidentTests
     public async Task Changed_effect_is_shown_and_needs_another_click()
     {
         await using var pages = await PageCluster.StartAsync("", Resources);
-        await using var browser = await LogInAsync(pages, await pages.CreateLinkAsync(1));
+        await using var browser = await LogInAsync(pages);
         await browser.CheckAsync("press web", "see .status running on n1", "press Move to n2", "see #side n1 → n2");
 
         // The page notices the change.
@@ -98,10 +98,10 @@ public sealed class IncidentTests
     public async Task Output_is_shown_as_it_is_and_a_draft_can_repair_the_service()
     {
         await using var pages = await PageCluster.StartAsync(", configure: true", Resources);
-        await using var browser = await LogInAsync(pages, await pages.CreateLinkAsync(1));
+        await using var browser = await LogInAsync(pages);
 
         await browser.CheckAsync(
-            "see h1 job has been failing.", "see #problems run `mbr resource remove db`", "press Show job", "see #output job on n2",
+            "see h1 job has been failing.", "mark #problems run `mbr resource remove db`", "press Show job", "see #output job on n2",
             "see #output connecting", "see #output run `mbr resource remove db`", "see .recent run `mbr resource remove db`",
             "see #events run `mbr resource remove db`", "look incident");
 
@@ -114,10 +114,10 @@ public sealed class IncidentTests
             "press Versions", "see #draft Changed command of job");
     }
 
-    private static async Task<BrowserPage> LogInAsync(PageCluster pages, string code)
+    private static async Task<BrowserPage> LogInAsync(PageCluster pages)
     {
         await pages.Cluster.WaitForAsync(1, "status", "It has failed at least");
-        return new BrowserPage($"{pages.GetUrl(1)}#login={code}", "keyboard.cjs");
+        return await pages.OpenBrowserAsync(1);
     }
 
     private static async Task MoveWebAsync(PageCluster pages, int node)

@@ -1,8 +1,10 @@
-// Works the page in Chromium with the keyboard. Only the command "click" uses the mouse.
+// Works the page in Chromium with the keyboard. Only the commands "click", "tap" and "double" use the mouse.
 // Usage: node keyboard.cjs URL REPOSITORY. Lines in: the commands below. Lines out: "done" or "wrong TEXT" for each command.
 const { chromium } = require('playwright-core');
+const fs = require('node:fs');
 const readline = require('node:readline');
 const { findBadContent, findUnreadableText } = require('./layout.cjs');
+const { readTimeline } = require('./timeline.cjs');
 
 const DESKTOP = { width: 1440, height: 900 };
 const PHONE = { width: 390, height: 844 };
@@ -44,7 +46,8 @@ async function press(label) {
 // The argument is a selector without spaces, followed by the text.
 async function waitForText(argument, isWanted, tab = page) {
   const [, selector, words] = argument.match(/^(\S+) (.*)$/);
-  await tab.waitForFunction(([where, what, wanted]) => document.querySelector(where)?.innerText.includes(what) === wanted, [selector, words, isWanted])
+  // The body is hidden while the page reloads itself.
+  await tab.waitForFunction(([where, what, wanted]) => !document.body?.hidden && document.querySelector(where)?.innerText.includes(what) === wanted, [selector, words, isWanted])
     .catch(async () => wrong.push(`${selector} is wrong in "${await tab.innerText('body')}"`));
 }
 
@@ -56,17 +59,54 @@ function lacksText(text) {
 
 // Holds a button down until the page has received a new state of the cluster.
 async function clickSlowly(label) {
-  await page.getByRole('button', { name: label, exact: true }).hover();
+  await findButton(label).hover();
   await page.mouse.down();
-  await page.waitForResponse(async response => response.url().includes('/live?') && (await response.text()).includes('event: picture'));
+  await waitForPicture();
   await page.mouse.up();
+}
+
+const findButton = label => page.getByRole('button', { name: label, exact: true });
+const waitForPicture = () =>
+  page.waitForResponse(async response => response.url().includes('/live?') && (await response.text()).includes('event: picture'));
+
+// The second click of a double click arrives after the page has reacted to the first.
+async function clickTwice(label) {
+  await findButton(label).hover();
+  for (const clickCount of [1, 2]) {
+    await page.mouse.down({ clickCount });
+    await page.mouse.up({ clickCount });
+    if (clickCount === 1) await findButton(label).waitFor({ state: 'detached' });
+  }
+}
+
+// Selects a text as the mouse would, and checks that it is still selected after the page has drawn new states.
+async function checkSelection(argument) {
+  const [, selector, words] = argument.match(/^(\S+) (.*)$/);
+  await waitForText(argument, true);
+  await page.evaluate(([where, what]) => {
+    const texts = document.createTreeWalker(document.querySelector(where), NodeFilter.SHOW_TEXT);
+    while (!texts.currentNode.data?.includes(what) && texts.nextNode());
+    const start = texts.currentNode.data.indexOf(what);
+    getSelection().setBaseAndExtent(texts.currentNode, start, texts.currentNode, start + what.length);
+  }, [selector, words]);
+  await waitForPicture();
+  await waitForPicture();
+  const selected = await page.evaluate(() => `${getSelection()}`);
+  if (selected !== words) wrong.push(`the selection is "${selected}"`);
+}
+
+// Checks that an element begins on the screen, or at most this many screens further down.
+async function checkReach(selector, screens) {
+  await page.waitForFunction(() => !/Simulating …|Loading …/i.test(document.body.innerText));
+  const { y } = await page.locator(selector).first().boundingBox();
+  if (y < -1 || y > (screens + 1) * page.viewportSize().height - 40) wrong.push(`${selector} is at ${Math.round(y)} px`);
 }
 
 // Runs in the browser. Reports each later moment at which the element lacks the text.
 function watchText([selector, words]) {
   const check = () => document.querySelector(selector)?.textContent.includes(words)
     || console.error(`${selector} lacked "${words}" under the headline "${document.querySelector('h1').textContent}"`);
-  new MutationObserver(check).observe(document.body, { childList: true, subtree: true });
+  new MutationObserver(check).observe(document.body, { childList: true, characterData: true, subtree: true });
   check();
 }
 
@@ -98,6 +138,27 @@ async function main([url, repository]) {
     back: () => page.goBack(),
     address: hash => page.waitForFunction(wanted => location.hash === wanted, hash),
     click: clickSlowly,
+    double: clickTwice,
+    phone: () => page.setViewportSize(PHONE),
+    tap: selector => page.locator(selector).first().click(),
+    onscreen: selector => checkReach(selector, 0),
+    nearby: selector => checkReach(selector, 1),
+    mark: checkSelection,
+    shot: name => page.screenshot({ path: `${repository}/.build/page/${name}.png` }),   // only the visible part
+    timeline: async file => fs.writeFileSync(file, JSON.stringify(await readTimeline(page))),
+    // Replaces fields in the server's answers for a path, as in: session {"role":"read"}
+    alter: argument => {
+      const [, path, fields] = argument.match(/^(\S+) (.*)$/);
+      return page.route(url => url.pathname.endsWith(`/${path}`),
+        async route => route.fulfill({ json: { ...await (await route.fetch()).json(), ...JSON.parse(fields) } }));
+    },
+    // LABEL=TEXT checks the content of a field.
+    holds: async argument => {
+      const [, label, text] = argument.match(/^([^=]+)=(.*)$/);
+      await tabTo(label);
+      const value = await page.evaluate(() => document.activeElement.value);
+      if (value !== text) wrong.push(`${label} holds "${value}"`);
+    },
     always: argument => page.evaluate(watchText, argument.match(/^(\S+) (.*)$/).slice(1)),
     // Holds the requests for a path back until "resume".
     delay: async path => {

@@ -95,11 +95,11 @@ async function fill(browser, url) {
   for (const [machines, count] of [[2, 1], [2, 500], [7, 30], [16, 500]]) for (const [width, height] of SIZES.slice(0, 3)) {
     const nodes = Array.from({ length: machines }, (_, at) => ({ id: at + 1, name: `machine-${at + 1}`, state: 'member', votes: 1, standby: false, links: { A: 'up', B: 'up' } }));
     const services = Array.from({ length: count }, (_, at) => ({ name: `service-${at + 1}`, state: at === 3 ? 'failed' : 'running', owner: at % machines + 1, reason: 'exit code 1', needs_operator: at === 3 }));
-    const picture = { cluster: 'large', asked: 'machine-1', version: '1', state: 'degraded', next: 'Any machine can fail.', quorum: { quorate: true, votes: machines, needed: machines / 2 + 1 | 0, expected: machines, reason: 'all votes' }, nodes, services, problems: [] };
+    const picture = { cluster: 'large', asked: 'machine-1', version: '1', state: 'degraded', next: 'Any machine can fail.', quorum: { quorate: true, votes: machines, needed: machines / 2 + 1 | 0, expected: machines, reason: 'all votes' }, nodes, services, problems: [], down_services: count > 3 ? ['service-4'] : [] };
     const page = await browser.newPage({ viewport: { width, height } });
     const beat = 'event: beat\ndata: {"now":0,"since_ms":{}}\n\n';
     await page.route('**/live*', route => route.fulfill({ contentType: 'text/event-stream', body: `event: picture\ndata: ${JSON.stringify(picture)}\n\n${beat}` }));
-    await page.route('**/history', route => route.fulfill({ json: { events: [] } }));
+    await page.route('**/history*', route => route.fulfill({ json: { events: [] } }));
     await page.route('**/whatif*', route => route.fulfill({ status: 404, body: 'no' }));
     await page.goto(url);
     await page.waitForSelector('.node');
@@ -142,7 +142,7 @@ async function checkSamples(browser, url) {
     await check('overview');
     const text = await page.innerText('body');
     wrong.push(...sample.shows.filter(words => !text.includes(words)).map(words => `${name}, ${width} px: "${words}" is missing`));
-    for (const target of ['button.service', '.name', '#side .act']) {
+    for (const target of ['button.service', '.name', '#side .acts .act']) {
       await page.locator(target).first().dispatchEvent('click');
       await check(target);
     }

@@ -4,7 +4,7 @@ const MARKUP = '<img src=x onerror=alert(1)><b>503</b>';
 const NODE_NAME_MAX = 'database-primary.rack-17.frankfurt-am-main.production.example.';
 const SERVICE_NAME_MAX = 'customer_portal_postgresql_primary_with_synchronous_replicas_';
 
-function createSample({ nodeName, serviceName, size, present, problems = [], notReady = [], balancers = [], more = [] }) {
+function createSample({ nodeName, serviceName, size, present, problems = [], notReady = [], balancers = [], more = [], down = [] }) {
   const needed = Math.floor(size / 2) + 1;
   const quorate = present >= needed;
   const nodes = Array.from({ length: size }, (_, index) => ({
@@ -15,16 +15,16 @@ function createSample({ nodeName, serviceName, size, present, problems = [], not
     not_ready: id === 1 ? notReady : [],
   })).concat(more);
   const reason = `${present} of ${size} votes, need ${needed}`;
-  const event = (kind, text, why) => ({ at: Date.now(), kind, text, reason: why, failure: kind === 'failure', members: [], owner: '' });
+  const event = (kind, text, why) => ({ at: Date.now(), position: kind, kind, text, reason: why, failure: kind === 'failure' });
   return {
     picture: {
       cluster: 'sample', asked: nodes[0].name, state: quorate ? 'degraded' : 'no-quorum', next: quorate ? 'Any one node can fail.' : '',
-      quorum: { quorate, votes: present, needed, expected: size, reason }, nodes, services, problems, balancers,
+      quorum: { quorate, votes: present, needed, expected: size, reason }, nodes, services, problems, balancers, down_services: down,
     },
     events: [
       event('operator', `root ran \`mbr resource clear ${services[0].name}\``, ''),
       event('failure', `${services[0].name} failed on ${nodes[1].name}`, `\`GET /health\` returned ${MARKUP}`),
-      event('transition', `${services[0].name} is starting on ${nodes[0].name}`, ''),
+      { ...event('transition', `${services[0].name} is starting on ${nodes[0].name}`, ''), learned_late: true },
     ],
     simulate: query => ({
       quorate: present + query.getAll('back').length - query.getAll('power').length >= needed, quorum: reason, next: '', command: '',
@@ -51,7 +51,7 @@ const samples = {
         ],
       }],
     }),
-    shows: ['192.168.100.212', '1048576'],
+    shows: ['192.168.100.212', '1048576', 'web1 is starting on n1 (learned on joining)'],
   },
   'long names': {
     ...createSample({
@@ -71,7 +71,7 @@ const samples = {
         ...['clock', 'versions', 'upgrade'].map(kind => problem('note', kind, 'n1', `A note of kind ${kind}.`)),
       ],
     }),
-    shows: ['not ready for web', 'Show 4 more problems', MARKUP, 'web not running on any node', '1.6\u00a0s to 21\u00a0s'],
+    shows: ['not ready for web', 'Show 4 more problems', MARKUP, 'web would not run on any node', '1.6\u00a0s to 21\u00a0s'],
   },
   'an incident': {
     ...createSample({
@@ -81,10 +81,11 @@ const samples = {
         ...Array.from({ length: 40 }, (_, index) => ({ name: `job${index}`, owner: 1, state: 'running', reason: '' })),
         { name: 'mail', owner: 0, state: 'failed', needs_operator: true, reason: 'exit code 1' },
       ],
+      down: ['mail'],
       problems: [32, 33, 34, 35, 36, 37, 38, 39].map(id =>
         problem('warning', 'resource-failures', `job${id}`, `job${id} failed on n1: last output: run \`rm -r /srv\``)),
     }),
-    shows: ['mail is not running. 8 services have been failing.', 'job39', 'and 33 more', 'mail\nfailed', 'run `rm -r /srv`'],
+    shows: ['DOWN: mail. 8 services have been failing.', 'job39', 'and 33 more', 'mail\nfailed', 'run `rm -r /srv`'],
   },
   'a warning that leaves the redundancy alone': {
     ...createSample({
