@@ -70,7 +70,7 @@ internal sealed record HistoryEntry(DateTimeOffset At, string Kind, string Text,
     /// <summary>The id of a view's entry ends with "lost" or "left" in every release.</summary>
     private bool IsFault => (Kind, State) is ("no-quorum" or FencingResultKind or FailureKind, _)
         or (ResourceKind, "failed" or "blocked") or (FencingStepKind, FencingEvent.WatchdogReset)
-        || (Kind == "view" && Id.EndsWith(" lost", StringComparison.Ordinal));
+        || (State == "unknown" && DownMs > 0) || (Kind == "view" && Id.EndsWith(" lost", StringComparison.Ordinal));
 
     public HistoryEvent ToProto() =>
         new()
@@ -93,7 +93,7 @@ internal sealed record HistoryEntry(DateTimeOffset At, string Kind, string Text,
 }
 
 /// <summary>Marks the entries that repeat each other while a service keeps failing.</summary>
-/// <param name="Key">The same for all failures of one series, and for all states that one resource passes through during it.</param>
+/// <param name="Key">The same for the failures of one kind in a series, and for the states of one resource that follow them.</param>
 /// <param name="Since">The time of the first failure.</param>
 /// <param name="Count">The number of failures so far.</param>
 internal sealed record CrashLoop(string Key, DateTimeOffset Since, int Count);

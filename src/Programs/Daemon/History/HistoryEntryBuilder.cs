@@ -18,7 +18,7 @@ internal sealed class HistoryEntryBuilder(NodeId self, CurrentConfiguration curr
     {
         if (Describe(happened, clock.ToTime(happened.At)) is not { } entry) return null;
         var loop = happened.Series is not { } series ? null : new CrashLoop(
-            string.Create(CultureInfo.InvariantCulture, $"{series.Service} {series.Since.Nanoseconds:x} ")
+            string.Create(CultureInfo.InvariantCulture, $"{series.Service} {series.Since.Nanoseconds:x} {series.LastKind} ")
             + (happened is ClusterEvent.ServiceFailed ? "" : entry.About[0]), clock.ToTime(series.Since), series.Count);
         return entry with { Id = happened.Id, LearnedLate = happened.IsLate, Loop = loop, Picture = happened.Picture };
     }

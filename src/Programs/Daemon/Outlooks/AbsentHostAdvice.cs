@@ -35,8 +35,9 @@ internal sealed class AbsentHostAdvice(RemedyCatalogue catalogue, Func<NodeId, s
 
         var commands = quorum.Concat(unproven.Select(static node => new Remedy(RemedyKind.ConfirmDown, node))).Concat(releases)
             .Select(each => $"`{catalogue.Describe(each).Command}`");
-        var steps = $"power off {NameListFormatter.Join(unproven.ConvertAll(node => nameOf(node)))}, which may only be cut off and still "
-            + $"be serving. Only then run {string.Join(", then ", commands)}";
+        var hosts = NameListFormatter.Join(unproven.ConvertAll(node => nameOf(node)));
+        var steps = $"try the services from a client: while they answer, only the network to {hosts} has failed, so leave the power on. "
+            + $"Otherwise power off {hosts}. Only then run {string.Join(", then ", commands)}";
         return quorum.Exists(static each => each.Kind == RemedyKind.OverrideQuorum)
             ? $"{steps}. That is for good: starting such a host with its old state directory causes split brain"
             : $"{steps}; any earlier, that causes split brain";

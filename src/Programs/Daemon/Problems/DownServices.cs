@@ -1,3 +1,4 @@
+using Membership.Daemon.Timeline;
 using Membership.Failover;
 using OutlookKind = Membership.V1.OutlookKind;
 using ProblemLevel = Membership.V1.ProblemLevel;
@@ -43,11 +44,8 @@ internal static class DownServices
         && (problem is { Level: ProblemLevel.Critical } or { Outlook: { Kind: OutlookKind.Until, LeftMs: < 0 } }
             || ProblemKind.HeldResourceFaulty.Matches(problem.Id));
 
-    /// <summary>A service that a member cannot check may still serve. An address does not outlast its keeper's lease.</summary>
-    private static bool MayServe(ProblemFacts facts, ResourceStatus resource) => resource switch
-    {
-        { Code: ReasonCodes.KeeperSilent } => !resource.Spec.Capabilities.IsSilencedByKernel,
-        { Code: ReasonCodes.StatusUnknown } => true,
-        _ => OutageProblems.MayBeServedByPeer(facts, resource),
-    };
+    private static bool MayServe(ProblemFacts facts, ResourceStatus resource) =>
+        resource.Code is ReasonCodes.KeeperSilent or ReasonCodes.StatusUnknown
+            ? ResourceSituation.MayServe(resource)
+            : OutageProblems.MayBeServedByPeer(facts, resource);
 }

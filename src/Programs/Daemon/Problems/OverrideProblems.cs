@@ -23,7 +23,12 @@ internal static class OverrideProblems
         var excluded = differing.FindAll(static each => each.MayBeExcluded);
         var changed = excluded.Count == differing.Count ? differing : [.. differing.Except(excluded)];
         if (quorum.Conditions.HasFlag(QuorumConditions.VotesChanged) && changed.Count > 0) yield return DescribeVotes(changed);
-        if (!quorum.Conditions.HasFlag(QuorumConditions.ExpectedVotesChanged)) yield break;
+
+        // The removal of one lost node resets the expected votes, and leaves the others excluded.
+        const QuorumConditions OtherCauses =
+            QuorumConditions.VotesChanged | QuorumConditions.LastManStanding | QuorumConditions.AllowDownscale;
+        var isLeftOver = excluded.Count > 0 && (quorum.Conditions & OtherCauses) == 0;
+        if (!quorum.Conditions.HasFlag(QuorumConditions.ExpectedVotesChanged) && !isLeftOver) yield break;
 
         var sum = quorum.Members.Select(static member => member.Votes).Concat(excluded.Select(static each => each.Configured))
             .Aggregate(0UL, static (total, votes) => total + votes);

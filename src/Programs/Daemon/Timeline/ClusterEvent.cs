@@ -1,5 +1,6 @@
 using Membership.Dlm;
 using Membership.Failover;
+using Membership.KeeperContract;
 using Membership.Links;
 using Membership.Node;
 using Membership.Quorum;
@@ -86,4 +87,4 @@ internal abstract record ClusterEvent
 
 /// <summary>The failures in the <see cref="ServiceRecord"/> of a service.</summary>
 /// <param name="Since">The time of the first. It identifies the series.</param>
-internal sealed record FailureSeries(string Service, Instant Since, int Count);
+internal sealed record FailureSeries(string Service, Instant Since, int Count, RunFailureKind? LastKind);

@@ -21,5 +21,5 @@ internal sealed record ResourcePicture(string State, string? Owner = null, bool 
     public static ResourcePicture Unknown { get; } = new(ResourceSituation.FormatState(ResourceState.Unknown));
 
     public static ResourcePicture Of(ResourceStatus resource, string? owner) =>
-        new(ResourceSituation.FormatState(resource.State), owner, resource.IsOut && resource.State != ResourceState.Unknown);
+        new(ResourceSituation.FormatState(resource.State), owner, resource.IsOut && !ResourceSituation.MayServe(resource));
 }

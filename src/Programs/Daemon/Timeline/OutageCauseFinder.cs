@@ -84,6 +84,7 @@ internal sealed class OutageCauseFinder(
         OutageCause? cause = resource.Code switch
         {
             ReasonCodes.FailedAndStopping => new(OutageCause.Failed, $"it failed on {NameOf(from)}"),
+            ReasonCodes.KeeperSilent => new(StopCodes.NodeIneligible, $"the keeper on {NameOf(from)} did not answer"),
             ReasonCodes.HeldCheckFails => new(OutageCause.Failed, $"it failed its check on {NameOf(from)} while on hold"),
             ReasonCodes.HeldNotRunning => new(OutageCause.External, $"it stopped on {NameOf(from)} while on hold"),
             ReasonCodes.ExternalRestart => new(OutageCause.External, $"it was restarted on {NameOf(from)} outside the cluster"),

@@ -22,6 +22,12 @@ internal readonly record struct ResourceSituation(ResourceState State, NodeId? O
 
     public static string FormatState(ResourceState state) => state.ToString().ToLowerInvariant();
 
+    /// <summary>Returns true for a resource that nobody can check, and that probably still serves.</summary>
+    /// <remarks>An address does not outlast the lease of a keeper that is silent.</remarks>
+    public static bool MayServe(ResourceStatus resource) =>
+        resource is { State: ResourceState.Unknown, Code: not ReasonCodes.HeldCheckFails }
+        and not { Code: ReasonCodes.KeeperSilent, Spec.Capabilities.IsSilencedByKernel: true };
+
     /// <summary>Returns the event id. Readers take the state from its last word, so its form is the same in every release.</summary>
     public string GetId(ResourceStatus resource)
     {

@@ -209,8 +209,7 @@ internal sealed class ServiceTimeline(CurrentConfiguration current, MembershipTi
     /// <summary>Begins an outage if the resource was serving, or brings the cause of the current one up to date.</summary>
     private void UpdateOutage(TrackedResource tracked, ResourceStatus resource, OutageCauseFinder causes, Instant at)
     {
-        // A resource whose keeper does not answer is probably still serving.
-        if (resource is { State: ResourceState.Unknown, Code: not ReasonCodes.HeldCheckFails }) return;
+        if (ResourceSituation.MayServe(resource)) return;
         if (tracked.Serving is { } served)
         {
             // The report of failing checks comes just before the trouble or the end that it belongs to.
@@ -227,6 +226,7 @@ internal sealed class ServiceTimeline(CurrentConfiguration current, MembershipTi
         var outage = tracked.Outage ??= new Outage();
         if (outage.Interrupted is not { } interrupted) return;
         outage.Cause = causes.Refine(outage.Cause, interrupted);
+        outage.WasSuspended |= resource.Code == ReasonCodes.KeeperSilent;
         if (outage.Cause.IsUndated) outage.Since = null;
         var failingSince = tracked.Failing?.StartNumber == interrupted.StartNumber ? tracked.Failing?.Since : null;
         foreach (var since in (ReadOnlySpan<Instant?>)[outage.Cause.Since, failingSince])
@@ -307,7 +307,7 @@ internal sealed class ServiceTimeline(CurrentConfiguration current, MembershipTi
     }
 
     private FailureSeries? FindSeries(string name) => _resources.GetValueOrDefault(name)?.Record is { Failures.IsEmpty: false } record
-        ? new FailureSeries(name, record.FirstFailureAt, record.FailureCount)
+        ? new FailureSeries(name, record.FirstFailureAt, record.FailureCount, record.Failures[record.LastNode].Kind)
         : null;
 
     private IEnumerable<ClusterEvent> DropRemovedResources(FailoverState state, Instant at)

@@ -1,5 +1,6 @@
 using Membership.Daemon.History;
 using Membership.Daemon.Timeline;
+using Membership.KeeperContract;
 using Membership.V1;
 using ResourceAction = Membership.Failover.ResourceAction;
 using ResourceState = Membership.Failover.ResourceState;
@@ -44,6 +45,24 @@ public sealed class HistoryQueryTests
         Assert.InRange((int)loop.RepeatCount, failures.Count, 20);
         Assert.Equal(
             ["mail", "web", "web-ip"], events.Where(static each => each.Kind == "resource").Select(static each => each.About[0]).Order());
+    }
+
+    [Fact]
+    public void Crash_loop_does_not_swallow_a_failure_of_another_kind()
+    {
+        using var lab = new RecordingCluster("web prefer=1 restarts=9");
+        for (var second = 3; second < 8; second++)
+        {
+            var kind = second == 3 ? RunFailureKind.CheckUnanswered : RunFailureKind.Exited;
+            var stopped = new KeeperEvent.Stopped("web", lab.Cluster.StatusOf("web").StartNumber, $"{kind}", true, false);
+            lab[1].Failover.OnKeeperEvent(stopped with { Failure = kind }, lab[1]);
+            lab.RunUntil(second);
+        }
+
+        using var history = new ScratchHistory(lab.History(2), lab.Now);
+
+        var failures = history.Read(new() { FoldCrashLoops = true, Kinds = { "failure" } }).Events;
+        Assert.Equal([("CheckUnanswered", 0u), ("Exited", 5u)], failures.Select(static each => (each.Reason, each.RepeatCount)));
     }
 
     [Fact]

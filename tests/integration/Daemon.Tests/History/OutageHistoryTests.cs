@@ -406,6 +406,21 @@ public sealed class OutageHistoryTests
         Assert.Equal(TimeSpan.FromSeconds(60), Assert.Single(lab.DetectProblems(2)).Duration);
     }
 
+    [Fact]
+    public void Silent_keeper_is_an_outage_of_its_address_only()
+    {
+        using var lab = new RecordingCluster("ip type=ip prefer=1; mail prefer=1");
+        lab[1].Failover.OnKeeperFrozen(true, lab[1]);
+        lab.RunUntil(12);
+        Assert.True(lab.LastState(2, "ip").ToProto().IsFault);
+
+        lab[1].Failover.OnKeeperFrozen(false, lab[1]);
+        lab.RunUntil(13);
+
+        Assert.InRange(lab.LastState(2, "ip").SilentMs, 9_000, 11_000);
+        Assert.Equal(("running", 0), (lab.LastState(2, "mail").State, lab.LastState(2, "mail").SilentMs));
+    }
+
     /// <summary>A typing error in the service's configuration takes it down from 11:10:34 to 11:11:15, while its address moves.</summary>
     private static RecordingCluster RunBrokenConfiguration()
     {

@@ -14,7 +14,10 @@ public sealed class FirstAdviceTests
         "Bring n1 back: repair the host or its network if necessary, and start the daemon (`systemctl start membershipd` on n1). "
         + "If you cannot, ";
 
-    private const string PowerOff = "power off n1, which may only be cut off and still be serving. Only then run ";
+    private const string PowerOff =
+        "try the services from a client: while they answer, only the network to n1 has failed, so leave the power on. "
+        + "Otherwise power off n1. Only then run ";
+
     private const string Warning = "; any earlier, that causes split brain";
 
     [Theory]

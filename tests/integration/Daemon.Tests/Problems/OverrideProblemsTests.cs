@@ -18,6 +18,7 @@ public sealed class OverrideProblemsTests
     [InlineData("11x", 2, Votes, "votes: mbr quorum set-votes n3 1")]
     [InlineData("1xx", 1, Expected, "expected-votes: mbr node remove n2")]
     [InlineData("2xx", 2, Votes | Expected, "votes: mbr quorum set-votes n1 1; expected-votes: mbr node remove n2")]
+    [InlineData("11x", 2, default(QuorumConditions), "expected-votes: mbr node remove n3")]
     [InlineData("111", 5, Expected, "expected-votes: mbr quorum set-expected 3")]
     [InlineData("111", 3, Expected, "")]
     [InlineData("11x", 2, QuorumConditions.LastManStanding, "")]

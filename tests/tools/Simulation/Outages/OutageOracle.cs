@@ -10,7 +10,7 @@ internal enum Truth
     Serves,
     Down,
 
-    /// <summary>No member can know: the service runs on a host that is cut off or has no lease or daemon, or a daemon is restarting.</summary>
+    /// <summary>No member can know: its host is cut off or has no lease or daemon, or a daemon is restarting.</summary>
     Unobservable,
 }
 
