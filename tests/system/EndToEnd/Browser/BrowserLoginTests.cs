@@ -122,7 +122,7 @@ public sealed class BrowserLoginTests(ITestOutputHelper output) : IDisposable
             "press Log out", "see #login You have logged out.", "everywhere #login Log in", "nowhere s3cret");
         await browser.CheckAsync(
             $"go {_pages.CreateLink("n1", "--role read")}", "everywhere #account role read", "miss #account Configuration",
-            "press job", "see .settings DB_PASSWORD", "nowhere s3cret");
+            "press job", "see .settings (hidden)", "miss .settings DB_PASSWORD", "nowhere s3cret");
     }
 
     public void Dispose()
